@@ -33,4 +33,5 @@ static void (*const migrations[])(struct migrating *state) = {
 };
 static_assert(FORMAT_FIRST + ARRAY_COUNT(migrations) == AGENT_FORMAT);
 
-const struct format agent_format = {FORMAT_KEY, AGENT_FORMAT, migrations};
+// The key is not FORMAT_KEY, which marks a backup of the service.
+const struct format agent_format = {"checkpoint_format", AGENT_FORMAT, migrations};

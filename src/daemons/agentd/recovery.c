@@ -39,6 +39,7 @@ struct loaded {
     struct agent_daemon *daemon;
     bool is_rebooted;
     bool is_unreadable; // the store itself could not be read
+    bool names_remedy;  // `err` does, so no other advice follows
     int result;
     struct error err;
 };
@@ -141,8 +142,12 @@ void agent_recovery_note_stop(struct agent_daemon *d)
 static void on_migration_stored(void *ctx, int result, const struct error *err)
 {
     struct loaded *loaded = ctx;
-    if (result < 0)
-        loaded->result = error_set(&loaded->err, result, "%s", err->text);
+    if (result >= 0)
+        return;
+    loaded->names_remedy = true;
+    loaded->result =
+        error_set(&loaded->err, result,
+                  "Nothing was migrated. Start again when the disk takes writes: %s", err->text);
 }
 
 static void recover_core(struct loaded *loaded, const struct store_item *items, size_t count)
@@ -179,21 +184,45 @@ static void recover_core(struct loaded *loaded, const struct store_item *items, 
     mem_free(records);
 }
 
+// Returns the items with a new record of their format, and stores that. Only a migration writes the
+// record, so a damaged one most likely had the newest number.
+static const struct store_item *replace_format(struct loaded *loaded,
+                                               const struct store_item *items, size_t count,
+                                               struct arena *arena)
+{
+    struct agent_daemon *d = loaded->daemon;
+    const struct store_item format = store_make_format_item(&agent_format, arena);
+    struct store_item *copy = arena_calloc(arena, count, sizeof(*copy));
+    for (size_t i = 0; i < count; i++)
+        copy[i] = strcmp(items[i].key, format.key) == 0 ? format : items[i];
+    log_warning("The record '%s' is damaged. Reading the checkpoints as format %u", format.key,
+                agent_format.newest);
+    d->agent->metrics.recovery_errors++;
+    store_apply(d->store, &format, 1, on_migration_stored, loaded);
+    return copy;
+}
+
 static void on_loaded(void *ctx, int result, const struct store_item *items, size_t count,
                       const struct error *err)
 {
     struct loaded *loaded = ctx;
     struct agent_daemon *d = loaded->daemon;
+    if (result < 0) {
+        loaded->is_unreadable = true;
+        loaded->result = result;
+        loaded->err = *err;
+        return;
+    }
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     AUTO_FREE char *path = store_path(d);
     struct migrated migrated;
-    if (result < 0)
-        loaded->err = *err;
-    else
-        result = store_migrate(&agent_format, path, items, count, arena, &migrated, &loaded->err);
-    if (result != 0) {
-        loaded->is_unreadable = true;
-        loaded->result = result;
+    bool is_format_damaged = store_check_format(&agent_format, items, count, NULL) == -EBADMSG;
+    if (is_format_damaged && !d->flags->strict)
+        items = replace_format(loaded, items, count, arena);
+    loaded->result =
+        store_migrate(&agent_format, path, items, count, arena, &migrated, &loaded->err);
+    if (loaded->result != 0) {
+        loaded->names_remedy = !is_format_damaged;
         return;
     }
     if (migrated.copy != NULL)
@@ -357,7 +386,8 @@ int agent_recovery_run(struct agent_daemon *d, struct error *err)
         return r;
     if (loaded.result < 0) {
         *err = loaded.err;
-        advise(d, loaded.result);
+        if (!loaded.names_remedy)
+            advise(d, loaded.result);
         return error_wrap(err, loaded.result, "Failed to perform recovery");
     }
     if ((r = containerizer_check_gpus(d->containerizer, agent_shortage_present(d->agent), err)) < 0)

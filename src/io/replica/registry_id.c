@@ -5,9 +5,15 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "model/migration.h"
+
 bool registry_is_blank(const struct store_item *items, size_t count)
 {
-    return count == 0 || (count == 1 && strcmp(items[0].key, CLUSTER_KEY) == 0);
+    for (size_t i = 0; i < count; i++)
+        if (strcmp(items[i].key, CLUSTER_KEY) != 0 &&
+            strcmp(items[i].key, REGISTRY_FORMAT_KEY) != 0)
+            return false;
+    return true;
 }
 
 struct cluster_claim registry_read_cluster(const char *path)

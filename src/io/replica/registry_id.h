@@ -7,7 +7,7 @@
 #include "model/cluster_id.h"
 #include "store/store.h"
 
-// Whether there is no entry, apart from the id that each new registry gets.
+// Whether there is no entry, apart from the id and the format that each new registry gets.
 bool registry_is_blank(const struct store_item *items, size_t count);
 // The claim of a registry.db; empty if that is missing or cannot be read. It blocks.
 struct cluster_claim registry_read_cluster(const char *path);

@@ -66,10 +66,11 @@ static void fail(struct transfer *t, int result, const struct error *why)
     t->loaded(t->ctx, result, NULL, 0, why);
 }
 
-static const struct store_item *find_mark(const struct store_item *items, size_t count)
+static const struct store_item *find_item(const struct store_item *items, size_t count,
+                                          const char *key)
 {
     for (size_t i = 0; i < count; i++)
-        if (strcmp(items[i].key, MARK_KEY) == 0)
+        if (strcmp(items[i].key, key) == 0)
             return &items[i];
     return NULL;
 }
@@ -121,7 +122,11 @@ static void on_marked_leaving(void *ctx, int result, const struct error *err)
         fail(t, result, err);
         return;
     }
-    store_apply(t->store, t->items.items, t->items.count, on_taken, t);
+    // A blank registry has a format, which is not that of entries without one.
+    size_t count = t->items.count;
+    if (find_item(t->items.items, count, REGISTRY_FORMAT_KEY) == NULL)
+        t->items.items[count++] = (struct store_item){.key = REGISTRY_FORMAT_KEY};
+    store_apply(t->store, t->items.items, count, on_taken, t);
     touch(t);
 }
 
@@ -133,7 +138,7 @@ static void on_source_loaded(void *ctx, int result, const struct store_item *ite
         fail(t, result, err);
         return;
     }
-    const struct store_item *mark = find_mark(items, count);
+    const struct store_item *mark = find_item(items, count, MARK_KEY);
     bool is_gone = mark != NULL &&
                    (mark->size != strlen(LEAVING) || memcmp(mark->value, LEAVING, mark->size) != 0);
     if (is_gone)
@@ -259,7 +264,7 @@ static void on_zookeeper_loaded(void *ctx, int result, const struct store_item *
 {
     struct transfer *t = ctx;
     const struct replica_options *o = t->options;
-    bool is_marked = find_mark(items, count) != NULL, has_items = t->items.arena != NULL;
+    bool is_marked = find_item(items, count, MARK_KEY) != NULL, has_items = t->items.arena != NULL;
     struct error why;
     if (result == 0 && has_items && (is_marked || registry_is_blank(items, count))) {
         write_to_zookeeper(t, items, count);

@@ -21,6 +21,7 @@
 
 #define NOTE_END ".in-zookeeper"
 
+// Leaves room for one more item.
 void transfer_items_copy(const struct store_item *items, size_t count,
                          struct transfer_items *ret_items)
 {

@@ -5,8 +5,12 @@
 // fault tolerance. So a leader migrates only if a majority of the voters runs its release, and
 // otherwise hands the lead over.
 
+#include <stdlib.h>
+#include <unistd.h>
+
 #include "base/log.h"
 #include "base/mem.h"
+#include "replica/backup.h"
 #include "replica/member/member.h"
 #include "replica/places/place.h"
 #include "replica/transfer.h"
@@ -17,7 +21,6 @@ struct upgrade {
     const struct format *format;
     struct transfer_items state;
     const char *path;
-    bool is_path_optional;
     replica_migrated_fn *on_migrated;
     void *ctx;
     int result;
@@ -31,8 +34,25 @@ static bool is_majority_upgraded(const struct member *member)
     size_t count = 0;
     member_status(member, &status);
     for (size_t i = 0; i < status.member_count; i++)
-        count += status.members[i].role == GROUP_VOTER && !status.members[i].is_older;
+        count += status.members[i].role == GROUP_VOTER && status.members[i].is_reachable &&
+                 !status.members[i].is_older;
     return count > status.voter_count / 2;
+}
+
+// Returns the directory for the copy. With ZooKeeper a daemon may have no work_dir, and then takes
+// the directory in which its user keeps state.
+static const char *find_folder(const struct replica_options *o, struct arena *arena)
+{
+    if (o->work_dir != NULL && o->work_dir[0] != '\0')
+        return o->work_dir;
+    bool is_service = backup_kind_of_name(o->file_name) == BACKUP_OF_SERVICE;
+    const char *name = is_service ? "mesos-marathon" : "mesos";
+    const char *chosen = getenv("XDG_STATE_HOME") ?: "", *home = getenv("HOME") ?: "";
+    if (chosen[0] == '/')
+        return arena_printf(arena, "%s/%s", chosen, name);
+    if (geteuid() != 0 && home[0] == '/')
+        return arena_printf(arena, "%s/.local/state/%s", home, name);
+    return arena_printf(arena, "/var/lib/%s", name);
 }
 
 static void run_upgrade(struct env_work *work)
@@ -40,9 +60,6 @@ static void run_upgrade(struct env_work *work)
     struct upgrade *u = CONTAINER_OF(work, struct upgrade, work);
     u->result = store_migrate(u->format, u->path, u->state.items, u->state.count, u->state.arena,
                               &u->migrated, &u->err);
-    if (u->result != 0 && u->is_path_optional)
-        u->result = store_migrate(u->format, NULL, u->state.items, u->state.count, u->state.arena,
-                                  &u->migrated, &u->err);
 }
 
 static void free_upgrade(struct env_work *work)
@@ -60,10 +77,6 @@ static void on_upgraded(struct env_work *work)
     if (u->migrated.copy != NULL)
         log_info("Migrating the %s to format %u. Its copy from before is %s", content,
                  u->format->newest, u->migrated.copy);
-    else if (u->result == 0)
-        log_warning("Migrating the %s to format %u without a copy, since there is no --work_dir "
-                    "that takes one",
-                    content, u->format->newest);
     u->on_migrated(u->ctx, u->result, &u->migrated, &u->err);
     free_upgrade(work);
 }
@@ -92,12 +105,10 @@ void replica_migrate(struct replica *replica, const struct format *format,
     *u = (struct upgrade){.work = {.run = run_upgrade, .done = on_upgraded, .drop = free_upgrade},
                           .replica = replica,
                           .format = format,
-                          .is_path_optional = !replica->place->needs_work_dir,
                           .on_migrated = on_migrated,
                           .ctx = ctx};
     transfer_items_copy(items, count, &u->state);
-    if (o->work_dir != NULL && o->work_dir[0] != '\0')
-        u->path = arena_printf(u->state.arena, "%s/%s", o->work_dir, o->file_name);
+    u->path = arena_printf(u->state.arena, "%s/%s", find_folder(o, u->state.arena), o->file_name);
     replica->upgrade = &u->work;
     env_work_start(replica->env, ENV_POOL_FILES, &u->work);
 }

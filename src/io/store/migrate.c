@@ -2,9 +2,12 @@
 
 #include "store/migrate.h"
 
+#include <dirent.h>
 #include <errno.h>
+#include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 #include <zlib.h>
 
 #include "base/fd.h"
@@ -52,26 +55,49 @@ struct store_item store_make_format_item(const struct format *format, struct are
     return (struct store_item){format->key, number, strlen(number)};
 }
 
-static int keep_copy(const char *path, const struct store_item *items, size_t count,
-                     struct arena *arena, const char **ret_copy, struct error *err)
+// Removes the temporary files that a kill during file_replace has left. They hold secrets.
+static void remove_partial_copies(const char *folder, const char *stem, struct arena *arena)
+{
+    const char *pattern = arena_printf(arena, "%s.before-upgrade-*.db.??????", stem);
+    DIR *dir = opendir(folder);
+    if (dir == NULL)
+        return;
+    for (const struct dirent *entry; (entry = readdir(dir)) != NULL;)
+        if (fnmatch(pattern, entry->d_name, 0) == 0)
+            unlinkat(dirfd(dir), entry->d_name, 0);
+    closedir(dir);
+}
+
+static int keep_copy(const struct format *format, const char *path, const struct store_item *items,
+                     size_t count, struct arena *arena, const char **ret_copy, struct error *err)
 {
     uLong sum = 0;
     for (size_t i = 0; i < count; i++) {
         int64_t own = sqlite_sum_of(&items[i]);
         sum = crc32_z(sum, (const Bytef *)&own, sizeof(own));
     }
-    int stem_size = (int)(strlen(path) - strlen(".db"));
-    const char *copy = arena_printf(arena, "%.*s.before-upgrade-%08lx.db", stem_size, path, sum);
+    const char *name = strrchr(path, '/') + 1;
+    const char *folder = arena_strndup(arena, path, (size_t)(name - path));
+    const char *stem = arena_strndup(arena, name, strlen(name) - strlen(".db"));
+    const char *copy = arena_printf(arena, "%s%s.before-upgrade-to-%u-%08lx.db", folder, stem,
+                                    format->newest, sum);
     const struct store_batch batch = {.items = (struct store_item *)items, .count = count};
     AUTO_FREE void *data = NULL;
     size_t size = 0;
     int r = sqlite_pack(&batch, &data, &size, err);
     if (r == 0)
         r = seal_add_now(&data, &size, err);
-    if (r == 0)
-        r = file_replace(copy, data, size, 0600, err);
     if (r != 0)
-        return error_wrap(err, r, "Nothing was migrated, since no copy can be kept");
+        return error_wrap(err, r, "Nothing was migrated, since no copy can be made");
+    remove_partial_copies(folder, stem, arena);
+    r = path_make_directories(folder, 0755, NULL);
+    if (r == 0)
+        r = file_replace(copy, data, size, 0600, NULL);
+    if (r != 0)
+        return error_set(err, r,
+                         "Nothing was migrated, since no copy can be saved (%s). Start again when "
+                         "%zu bytes are free and can be written in %s",
+                         strerror(-r), size, folder);
     *ret_copy = copy;
     return 0;
 }
@@ -127,7 +153,8 @@ int store_migrate(const struct format *format, const char *path, const struct st
             m.items[m.count++] = items[i];
     if ((unsigned)from < format->newest) {
         const char *copy = NULL;
-        int r = path != NULL && count > 0 ? keep_copy(path, items, count, arena, &copy, err) : 0;
+        bool needs_copy = path != NULL && count > 0;
+        int r = needs_copy ? keep_copy(format, path, items, count, arena, &copy, err) : 0;
         if (r != 0)
             return r;
         struct migrating state = store_begin_changes(arena, m.items, m.count);

@@ -2,8 +2,8 @@
 //
 // Brings a loaded state to its newest format (model/migration.h), in three steps:
 //
-//   1. It saves the records as a backup, NAME.before-upgrade-SUM.db. SUM is their checksum, so a
-//      repeated attempt leaves no second copy, and replaces no copy of another state.
+//   1. It saves the records as a backup, NAME.before-upgrade-to-FORMAT-SUM.db. SUM is their
+//      checksum, so a repeated attempt leaves no second copy, and replaces none of another state.
 //   2. It runs the migrations that the state lacks, in memory.
 //   3. The daemon writes their changes with the new number, as one batch before all others.
 //

@@ -22,7 +22,7 @@ def make_state(cluster, kind):
         service.kill()
         return service, service.launch, pathlib.Path(service.flags["work_dir"], "marathon.db"), "format"
     agent = cluster.start_agent(master)
-    daemon, name, key = (master, "registry.db", "schema") if kind == "master" else (agent, "meta/agent.db", "format")
+    daemon, name, key = (master, "registry.db", "schema") if kind == "master" else (agent, "meta/agent.db", "checkpoint_format")
     daemon.stop()
     return daemon, daemon.start, pathlib.Path(daemon.flags["work_dir"], name), key
 
@@ -33,7 +33,7 @@ def set_format(path, key, number):
 
 
 def list_copies(path):
-    return list(path.parent.glob("*.before-upgrade-*.db"))
+    return list(path.parent.glob("*.before-upgrade-*"))
 
 
 @pytest.mark.parametrize("kind", ["master", "service", "agent"])
@@ -56,11 +56,12 @@ def test_no_migration_without_a_copy(cluster, kind):
     daemon, start, path, key = make_state(cluster, kind)
     set_format(path, key, 1)
     before, files = records.read_file(path), {one: one.read_bytes() for one in path.parent.glob(path.name + "*")}
+    path.with_suffix(".before-upgrade-to-2-00000000.db.kIlLeD").touch()  # as a kill leaves it
     start()
     wait_for(lambda: records.read_file(path)[key] != b"1", 20, daemon.read_log)
     daemon.kill()
     copy, = list_copies(path)
-    assert records.read_file(copy) == before
+    assert copy.match("*.before-upgrade-to-2-*.db") and records.read_file(copy) == before
 
     # The same state again, while a directory has the name of its copy.
     for one in path.parent.glob(path.name + "*"):
@@ -71,3 +72,29 @@ def test_no_migration_without_a_copy(cluster, kind):
     copy.mkdir()
     assert start().process.wait(20 * PATIENCE) == 1
     assert "Nothing was migrated" in daemon.read_log() and records.read_file(path) == before
+    assert "bytes are free" in daemon.read_log() and "new_agent" not in daemon.read_log()
+
+    if kind != "agent":
+        cli = command_line.Cli(cluster, cluster.masters[0])
+        cli(["group", "reset", "--yes", "--force", "--work-dir=%s" % path.parent, *(["--marathon"] if kind == "service" else [])])
+        assert not path.exists() and list_copies(path) == [copy]
+
+
+def test_the_file_of_an_agent_is_no_backup_of_the_service(cluster):
+    _, _, path, _ = make_state(cluster, "agent")
+    with contextlib.closing(sqlite3.connect(path)) as db:
+        db.execute("PRAGMA wal_checkpoint(TRUNCATE)")
+    done = command_line.Cli(cluster, cluster.masters[0]).run(["group", "restore", "--check", "--marathon", str(path)])
+    assert done.returncode != 0 and b"records of an unknown kind" in done.stderr
+
+
+def test_a_damaged_format_costs_an_agent_nothing_else(cluster):
+    agent, start, path, key = make_state(cluster, "agent")
+    set_format(path, key, "?")
+    before = records.read_file(path)
+    assert start().process.wait(20 * PATIENCE) == 1
+    assert "is damaged" in agent.read_log() and records.read_file(path) == before
+    agent.flags["strict"] = False
+    start().wait_serving().stop()
+    after = records.read_file(path)
+    assert after[key] == b"2" and after["agent"] == before["agent"] and list(path.parent.glob("*.broken*")) == []

@@ -151,7 +151,7 @@ def test_a_secure_cluster_is_upgraded_node_by_node(secure, programs):
 
 
 def list_copies(daemons):
-    return [(daemon, path) for daemon in daemons for path in pathlib.Path(daemon.flags["work_dir"]).glob("*.before-upgrade-*.db")]
+    return [(daemon, path) for daemon in daemons for path in pathlib.Path(daemon.flags["work_dir"]).glob("*.before-upgrade-to-2-*.db")]
 
 
 def go_back(site):
@@ -169,7 +169,7 @@ def go_back(site):
             words = ["restore", str(copy)] if daemon is owner else ["reset", "--force"]
             secure.mesos("admin", "group", *words, "--yes", *flags, "--work-dir=" + daemon.flags["work_dir"], machine=node)
     for node in agents:
-        subprocess.run('mv agent.db* "$(mktemp -d before-restore-XXXXXX)" && cp -p agent.before-upgrade-*.db agent.db', shell=True,
+        subprocess.run('mv agent.db* "$(mktemp -d before-restore-XXXXXX)" && cp -p agent.before-upgrade-to-2-*.db agent.db', shell=True,
                        check=True, cwd=pathlib.Path(node.agent.flags["work_dir"], "meta"))
         node.agent.flags["launcher_dir"] = site.old
     for node in secure.machines:

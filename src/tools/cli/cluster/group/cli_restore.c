@@ -421,9 +421,12 @@ int cli_group_restore(struct cli *cli, struct error *err)
 
 // ---- resetting ----
 
-// Matches "registry.*" and "group.db*", or the service's files, but not those of an agent.
+// Matches "registry.*" and "group.db*", or the service's files, but not those of an agent. The
+// copies from before an upgrade stay, since a downgrade needs them.
 static bool is_state(const struct target *t, const char *name)
 {
+    if (strstr(name, ".before-upgrade-") != NULL)
+        return false;
     return text_starts_with(name, t->log_name) ||
            strncmp(name, t->file_name, strlen(t->file_name) - strlen("db")) == 0;
 }
