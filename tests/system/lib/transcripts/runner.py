@@ -28,7 +28,7 @@ class Runner:
             file.write("transcript-students:x:41100:eve\n")
         secure.start(agents=0, services=True, master_flags={"hostname": "127.0.0.1", "allocation_interval": "100ms"},
                      service_flags={"mesos_role": "services"})
-        self.variables = {"UNUSED": "127.0.0.1:%d" % find_port()}
+        self.variables = {"UNUSED": "127.0.0.1:%d" % find_port(), "PORT": str(find_port()), "TRANSCRIPTS": str(files.DIRECTORY)}
         for number in range(1, 6):
             self.add_agent(f"127.0.0.1{number}")
         self.daemons = {"master": secure.leader, "marathon": secure.service, **{node.name: node.agent for node in secure.machines[1:]}}
@@ -127,6 +127,9 @@ class Runner:
         """Runs a step, and returns its entry. Prose is printed, to help with a failure."""
         if step.kind == "update":
             return {"status": self.call_master(step)}
+        if step.kind == "status":
+            answer = self.send_request(files.Step(step.section, step.who, *step.text.split(" ", 1)))
+            return {"http": answer.status, "Content-Type": answer.headers.get("Content-Type")}
         if step.kind in METHODS:
             answer = self.send_request(step)
             entry = {"http": answer.status, **{name: answer.headers[name] for name in HEADERS if name in answer.headers}}
