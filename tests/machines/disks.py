@@ -231,7 +231,8 @@ def build_static():
     roots = make_static_root()
     with locked(STATIC):
         return run("sh", "-ec", 'rm -f "$BUILD_DIST"/meseta-*-linux-*; packaging/build-dist "$(uname -m)"', BUILD_DIST=STATIC,
-                   OPTIONS="--buildtype=plain", ROOTS=roots, XZ_OPT="-0", DPKG_DEB_COMPRESSOR_LEVEL="0", MANUAL="none")
+                   OPTIONS="--buildtype=plain", ROOTS=roots, XZ_OPT="-0", DPKG_DEB_COMPRESSOR_LEVEL="0", MANUAL="none",
+                   XDG_DATA_HOME=OWN)
 
 
 def try_static():
