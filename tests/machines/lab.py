@@ -210,11 +210,12 @@ class Machine:
         """Installs the package `meseta` of this checkout, and others from the shelf. It starts nothing."""
         return self.check("apt-get -q update; apt-get -q install -y --no-install-recommends /srv/meseta/meseta_*.deb " + " ".join(others))
 
-    def install_released(self):
-        """The same for the package of the last release. The machine must have this host's Debian."""
+    def install_released(self, *others):
+        """The same for the last release, whose packages stay in /root/released. The machine must have this host's Debian."""
         with self.lab.outside():
-            self.put(disks.make_released_package(), "/root/released.deb")
-        return self.check("apt-get -q update; apt-get -q install -y --no-install-recommends /root/released.deb")
+            self.put(os.path.dirname(disks.make_released_package()), "/root/released")
+        names = " ".join(["/root/released/meseta_*.deb", *others])
+        return self.check("apt-get -q update; apt-get -q install -y --no-install-recommends " + names)
 
     def read_logs(self):
         """The journal of all boots, and the daemons' own warnings."""

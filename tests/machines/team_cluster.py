@@ -9,15 +9,22 @@ import real_images
 import registry
 from lab import VERSION_1_TREES, has_version_1
 
-PACKAGES = ["containernetworking-plugins", "iptables", "nftables", "conntrack", "dnsmasq-base", "haproxy", "lego", "ca-certificates",
-            "/srv/meseta/meseta-slurm_*.deb"]
+PACKAGES = ["containernetworking-plugins", "iptables", "nftables", "conntrack", "dnsmasq-base", "haproxy", "lego", "ca-certificates"]
 PEBBLE = {"listenAddress": ":14000", "managementListenAddress": ":15000", "httpPort": 80, "tlsPort": 443,
           "certificate": "/etc/pebble.pem", "privateKey": "/etc/pebble.key"}
 ACME_OPTIONS = "--set acme_url=https://ca.example.org:14000/dir --set acme_ca=/etc/pebble.pem"  # for the package haproxy
 
 
-def make_cluster(lab, folder):
-    """Returns the registry, and the reader who has followed the README. ann and bob are members."""
+def install(machine, is_released=False):
+    if is_released:
+        machine.install_released(*PACKAGES, "/root/released/meseta-slurm_*.deb")
+    else:
+        machine.install(*PACKAGES, "/srv/meseta/meseta-slurm_*.deb")
+
+
+def make_cluster(lab, folder, is_released=False):
+    """Returns the registry, and the reader who has made the cluster. ann and bob are members.
+    With `is_released`, the machines have the last release."""
     layers = real_images.make_layers()
     # Only version 1 of cgroups has limits where the host has its controllers there.
     machines = [lab.boot(name, cgroups=1 if has_version_1(VERSION_1_TREES) else 2) for name in ("m1", "m2", "m3")]
@@ -25,10 +32,12 @@ def make_cluster(lab, folder):
     lab.stack.callback(images.close)
     real_images.push(images, layers)
     for machine in machines:
-        machine.install(*PACKAGES)
-    reader = pages.Reader(lab, "README.md", user="ann")
-    reader.steps = [step for step in reader.steps if "sbatch" not in step.commands]
-    reader.follow("Three machines")
+        install(machine, is_released)
+    reader = pages.Reader(lab, "docs/admin/cluster.md", user="ann")
+    if is_released:  # 0.6.0 does not ask for the token
+        for step in reader.steps:
+            step.commands = step.commands.replace("cluster join", "cluster join TOKEN")
+    reader.follow()
     machines[0].check(f"mesos user add bob; mesos cluster set docker_registry=http://{images.address}")
     machines[0].wait("mesos app list", "bob")
     return images, reader

@@ -53,7 +53,7 @@ def test_services_stay_up_on_a_full_cluster(lab, tmp_path):
     team_cluster.make_cluster(lab, tmp_path)
     login = lab.machines[0]
     agent = lab.boot("m4", cgroups=1 if has_version_1(VERSION_1_TREES) else 2)
-    agent.install(*team_cluster.PACKAGES)
+    team_cluster.install(agent)
     agent.check("mesos cluster join " + re.search(r"meseta\d+-\S+", login.check("mesos cluster token agent"))[0])
     login.write("/home/ann/compose.yaml", STACK)
     release(login, 1)

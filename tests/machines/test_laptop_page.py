@@ -65,9 +65,8 @@ def test_a_researcher_works_from_her_laptop(lab, tmp_path):
     m1, m2, m3, laptop = machines = [lab.boot(name) for name in ("m1", "m2", "m3", "laptop")]
     for machine in machines:
         machine.install("/srv/meseta/meseta-slurm_*.deb")
-    reader = pages.Reader(lab, "README.md", user="ann")
-    reader.steps = [step for step in reader.steps if "sbatch" not in step.commands]
-    reader.follow("Three machines")
+    reader = pages.Reader(lab, "docs/admin/cluster.md", user="ann")
+    reader.follow()
     reader.token = re.search(r"meseta1-\S+", m1.check("mesos user add bob; mesos user token ann"))[0]
     add_gpus(m3, tmp_path)
     add_jupyter(m2, jupyter)

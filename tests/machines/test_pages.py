@@ -9,8 +9,8 @@ import pytest
 import disks
 import pages
 
-# The variants that this file does not run. .ci/run has the README's commands as its own, and test_install_page.py runs the others.
-ELSEWHERE = {"README.md": {"clone"}, "docs/start/install.md": {"clone", "archive", "services", "rpm"},
+# The variants that this file does not run. .ci/run has the README's `clone`; test_install_page.py and test_deploy.py run the others.
+ELSEWHERE = {"README.md": {"clone", "deploy"}, "docs/start/install.md": {"clone", "archive", "services", "rpm", "deploy", "repository"},
              "docs/admin/high-availability.md": set(), "docs/mesos/manual-setup.md": set(), "docs/mesos/passwords.md": set(),
              "docs/mesos/tls.md": set(), "docs/mesos/securing.md": set()}
 on_each_debian = pytest.mark.parametrize("release", disks.RELEASES)
@@ -52,7 +52,7 @@ def follow_the_readme(lab, machines):
     assert "\nHello, World\n" in output and re.search(r"^/clock +running +2 +2 ", output, re.M), output
     reader.find_shell(m1, "bob").paste("kill $!; wait $!")
 
-    # test_tutorial_page.py and test_secure_cluster.py run these
+    # test_deploy.py runs these
     assert {step.section for step in pages.read_steps("README.md")} == {"Meseta", "Three machines"}
     reader.turn_to("docs/mesos/manual-setup.md")
     reader.follow("Without packages or root")

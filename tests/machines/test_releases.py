@@ -18,7 +18,7 @@ pytestmark = pytest.mark.soak
 
 def add_agent(lab):
     login, agent = lab.machines[0], lab.boot("m4", cgroups=1 if has_version_1(VERSION_1_TREES) else 2)
-    agent.install(*team_cluster.PACKAGES)
+    team_cluster.install(agent)
     agent.check("mesos cluster join " + re.search(r"meseta\d+-\S+", login.check("mesos cluster token agent"))[0])
     return agent
 

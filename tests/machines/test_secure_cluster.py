@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`mesos cluster init`, `join`, `start` and `leave` under systemd. The commands of the first test are the README's."""
+"""`mesos cluster init`, `join`, `start` and `leave` under systemd. The first test begins with docs/admin/cluster.md."""
 
 import json
 import re
@@ -87,11 +87,10 @@ def let_the_others_die(host, others):
 def test_the_five_commands_and_the_death_of_a_machine(lab, release, record_property, tmp_path):
     machines = [lab.boot("m1"), lab.boot("m2"), lab.boot("m3", release)]
     operator_story.install(machines, SLURM)
-    reader = pages.Reader(lab, "README.md", user="ann")
-    submission = [step for step in reader.steps if step.section == "Three machines"][-1]
-    reader.steps.remove(submission)
+    reader = pages.Reader(lab, "docs/admin/cluster.md", user="ann")
+    submission = pages.read_steps("README.md")[-1]
     began = time.monotonic()
-    said = reader.follow("Three machines")
+    said = reader.follow()
     assert "has 3 masters, and survives the loss of 1" in said
     operator_story.check_findings(said)
     machines[0].wait("squeue", "ann")  # a loaded machine may take longer to hear of her than `user add` waits

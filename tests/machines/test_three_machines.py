@@ -116,8 +116,8 @@ def test_an_upgrade_from_the_last_release(lab):
     leader = cluster.find_leader()
     former = json.loads(leader.check("curl -sf localhost:5050/version"))["meseta_version"]
     reader = pages.Reader(lab, "docs/admin/upgrading.md")
-    reader.follow("Back up first")
-    steps = reader.steps
+    backup, *steps = [step for step in reader.steps if step.section == "Upgrade by hand"]
+    reader.run(backup, cluster.machines[0])
     for machine in sorted(cluster.machines, key=lambda machine: machine is leader):
         machine.check("echo 'deb [trusted=yes] file:/srv/meseta ./' >/etc/apt/sources.list.d/meseta.list")
         if machine is leader:  # the limits also hold while the restart waits

@@ -46,9 +46,8 @@ def make_bed(lab, folder):
     login, _, _, agent = [lab.boot(f"m{number}", cgroups=1 if has_version_1(VERSION_1_TREES) else 2) for number in range(1, 5)]
     for machine in lab.machines:
         machine.install("/srv/meseta/meseta-slurm_*.deb")
-    reader = pages.Reader(lab, "README.md", user="ann")
-    reader.steps = [step for step in reader.steps if "sbatch" not in step.commands]
-    reader.follow("Three machines")
+    reader = pages.Reader(lab, "docs/admin/cluster.md", user="ann")
+    reader.follow()
     install_driver(agent, folder)
     agent.check("mesos cluster join " + re.search(r"meseta\d+-\S+", login.check("mesos user add bob; mesos cluster token agent"))[0])
     login.wait("sinfo -h -n m4 -o %G | grep gpu", "bob")

@@ -64,7 +64,7 @@ NEEDS = {
     "releases": Need(0),
     "package": Need(60, after=("deb", "docs")),
     "release6": Need(170, call="released.build()", after=("deb", "releases")),
-    "machines": Need(90, call="disks.make_disk_with_libraries(disks.read_own_release())", after=("build", "deb", "docs")),
+    "machines": Need(110, call="disks.make_disk_with_libraries(disks.read_own_release())", after=("build", "deb", "docs")),
     "other-debian": Need(180, call="[disks.make_disk_with_libraries(release) for release in disks.RELEASES]", after=("machines",)),
     "builder": Need(150, call="disks.make_builder(disks.read_own_release())", after=("machines",)),
     "images": Need(40, call="real_images.make_layers()", after=("machines",)),
