@@ -164,6 +164,16 @@ static int move_file(enum settings_file from, enum settings_file to)
     return settings_folder_move(own.folder, own.program.daemon, from, to, NULL);
 }
 
+// Marks a trial that has ended without a word, as by a power cut. Returns whether it may be
+// repeated.
+static bool begin_second_trial(const Meseta__Settings__Values *trial)
+{
+    Meseta__Settings__Values marked = *trial;
+    marked.failure = (char *)CRASH_TEXT;
+    return trial->failure == NULL && settings_folder_write(own.folder, own.program.daemon,
+                                                           SETTINGS_TRIAL, &marked, NULL) == 0;
+}
+
 // Chooses the values to start with. An unreadable file counts as absent: the leader sends it again.
 static void choose_values(void)
 {
@@ -172,7 +182,13 @@ static void choose_values(void)
     (void)read_file(SETTINGS_TRIAL, &trial, NULL);
     (void)read_file(SETTINGS_FAILED, &failed, NULL);
     if (next != NULL && move_file(SETTINGS_NEXT, SETTINGS_TRIAL) == 0) {
+        next->failure = NULL; // of a second trial that was stopped in good order
         own.values = next;
+        own.phase = SETTINGS_ON_TRIAL;
+        return;
+    }
+    if (trial != NULL && begin_second_trial(trial)) {
+        own.values = trial;
         own.phase = SETTINGS_ON_TRIAL;
         return;
     }

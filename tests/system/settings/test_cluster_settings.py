@@ -411,3 +411,15 @@ def test_an_agent_obeys_a_signal_that_comes_during_its_restart(secure, name):
     secure.mesos("admin", "cluster", "set", "agent.gc_delay=3days", "--no-wait")
     wait_for(lambda: agent.process.poll() is not None, what="the agent's end")
     assert agent.process.returncode == 0
+
+
+def test_a_power_cut_during_a_trial_loses_no_setting(secure):
+    secure.start(agents=1)
+    a1 = secure["a1"]
+    assert cluster_command(secure, "set", "gc_delay=3days")[0] == 0
+    a1.agent.stop()
+    good = pathlib.Path(a1.path("settings", "agent.json"))
+    good.rename(good.with_suffix(".trial"))
+    a1.agent.restart()
+    wait_for(good.exists, 30, "the end of the second trial")
+    assert flag_of(a1.agent, "gc_delay") == "3days" and "failure" not in good.read_text()
