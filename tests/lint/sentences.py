@@ -23,7 +23,7 @@ FORMATS = {
     ("logger.c", "allowed"): "a list of names",
     ("gpu_nvidia.c", "lost %u"): "the protocol of mesos-gpus",
     ("images.c", "PULL_DIGEST_LINE"): "the protocol of mesos-image",
-    ("runtime.c", "GUARD"): "a mark in a stored definition",
+    ("migrations.c", "GUARD"): "a mark in a stored definition",
     ("flags.c", "EMPTY_FOLDER"): "a mark in a row of flags",
 }
 

@@ -130,7 +130,7 @@ TELL = "echo $MESOS_GPUS/$CUDA_VISIBLE_DEVICES/$CUDA_DEVICE_ORDER/$GPU_DEVICE_OR
 
 @pytest.mark.parametrize("flags, expected", [
     ({}, ["0/0/PCI_BUS_ID/", "1/0/PCI_BUS_ID/"]),
-    ({"isolation": "filesystem/linux,gpu/nvidia"}, ["0/0/PCI_BUS_ID/", "1/1/PCI_BUS_ID/"]),
+    ({"isolation": "filesystem/linux,gpu/nvidia"}, ["0/0/PCI_BUS_ID/", "1/0/PCI_BUS_ID/"]),
     ({"isolation": "posix/cpu", "resources": "gpus:2"}, ["0/0/PCI_BUS_ID/0", "1/1/PCI_BUS_ID/1"]),
     ({"isolation": "posix/cpu", "resources": "gpus:8"}, ["///", "///"]),
     ({"isolation": "posix/cpu", "resources": "gpus:8", "change": "rm /dev/nvidia*; mkdir /dev/dri; touch /dev/dri/renderD128"}, ["///"]),

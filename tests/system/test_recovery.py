@@ -81,7 +81,7 @@ def change_database(agent, *statements):
 def count_rows(agent):
     """What is written down beside the agent itself (of an agent that does not run)."""
     db = sqlite3.connect(database(agent))
-    rows = [r[0] for r in db.execute("SELECT key FROM entries WHERE key NOT IN ('agent', 'format')")]
+    rows = [r[0] for r in db.execute("SELECT key FROM entries WHERE key NOT IN ('agent', 'checkpoint_format')")]
     db.close()
     return rows
 

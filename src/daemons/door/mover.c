@@ -253,7 +253,7 @@ bool mover_look(struct mover *m)
     return returns || is_stranded;
 }
 
-// The door of an earlier release may have noted an address to which its master has never moved.
+// Prefers the roster, since the stored note may have an address to which the master never moved.
 static void take_listed_address(struct door *door)
 {
     const Meseta__Roster__Roster__Master *own = door_own_master(door);

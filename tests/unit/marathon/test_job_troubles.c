@@ -177,6 +177,8 @@ static void no_member_takes_all_deployments_or_the_whole_list(void **state)
 {
     struct world w;
     open_cluster(&w, state);
+    w.options.owner_limits = "none"; // or an owner takes only half of what the others leave
+    world_crash(&w);
     inspection = inspection_new(w.core);
     must_be_quiet = false;
     add_large_apps(&w, "bob", 0, 50, 201, "");

@@ -784,6 +784,8 @@ static void test_a_member_without_a_place_can_give_resources_back(void **state)
 {
     struct world w;
     open_cluster(&w, state);
+    w.options.owner_limits = "none"; // or an owner takes only half of what the others leave
+    world_crash(&w);
     as(&w, "ann", "POST", "/v2/apps", "{'id':'/web','cmd':'x','cpus':0.1,'instances':3}", 201, "");
     as(&w, "bob", "POST", "/v2/apps", "{'id':'/shop','cmd':'x','cpus':0.1}", 201, "");
     world_turn(&w, 50);
@@ -807,6 +809,7 @@ static void test_one_of_few_places_is_kept_for_admins(void **state)
     struct world w;
     open_cluster(&w, state);
     w.options.deployments_max = 8;
+    w.options.owner_limits = "none";
     world_crash(&w);
     add_large_apps(&w, "bob", 0, 4, 201, "");
     add_large_apps(&w, "ann", 0, 3, 201, "");

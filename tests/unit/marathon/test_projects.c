@@ -234,6 +234,7 @@ static void test_a_projects_job_joins_the_bridge_unless_the_project_is_allowed(v
     set_project(&w, ALLOWED);
     as(&w, "ann", "POST", "/v1/runs", "{'run':{'cmd':'x'," SHOP "," IMAGE "}}", 201, "");
     assert_int_equal(mode_of_run(&w, 2), NETWORK_HOST);
+    world_pass(&w, 1);
     assert_int_equal(mode_of_run(&w, 1), NETWORK_HOST); // it still waits
     // A stored cron job that names no network stays usable.
     as(&w, "ann", "POST", "/v1/jobs", "{'id':'x','run':{'cmd':'x'," SHOP "," IMAGE "}}", 201, "");

@@ -340,8 +340,8 @@ static void test_damaged_records_are_refused(void **state)
         {"batch/9", "{'definition':{'run':{'cmd':'x'},'role':'*','array':'x'}}"},
         {"batch-page/1/1", "{'rows':[]}"},
         {"batch-page/1/0", "{'rows':[[4,0]]}"},
-        {"batch-page/1/0", "{'rows':[[1,9]]}"},
-        {"batch-page/1/0", "{'rows':[[1,2,9]]}"},
+        {"batch-page/1/0", "{'rows':[[1,99]]}"},
+        {"batch-page/1/0", "{'rows':[[1,2,99]]}"},
         {"batch-task/Run.1.7.0.000000", "{'state':3}"},
     };
     struct world w;

@@ -118,7 +118,7 @@ void rights_report_id(struct findings *f, const struct app *app)
         return;
     const char *end = find_dns_group(roster, app->id, 0, arena);
     if (end != NULL)
-        member_report_name(f, "app", app->id, owner, roster_find_namespace_owner(roster, end));
+        findings_check_name(f, "app", app->id, owner, roster_find_namespace_owner(roster, end));
 }
 
 // Keeps a top-level group to one owner, also if the member acts for several owners. Otherwise

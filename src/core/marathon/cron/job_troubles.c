@@ -207,7 +207,7 @@ static void examine(struct findings *f, struct job *job)
     const struct schedule *s = &job->schedule;
     member_report_node_access(f, "cron job", job->id, job_user(job),
                               member_find_node_access_of_run(job->definition->run));
-    member_report_dotted_name(f, "cron job", job->id, job_user(job));
+    findings_check_dotted_name(f, "cron job", job->id, job_user(job));
     if (s->is_enabled && !s->is_there)
         raise_about(f, job, (struct trouble){.kind = TROUBLE_JOB_NO_ZONE});
     else if (starts_by_itself(job))

@@ -266,28 +266,6 @@ void member_report_node_access(struct findings *f, const char *noun, const char 
                                         .values = {noun, access, project_from_owner(owner)}});
 }
 
-void member_report_name(struct findings *f, const char *noun, const char *id, const char *owner,
-                        const char *holder)
-{
-    if (holder == NULL || text_is_equal(holder, owner) ||
-        !roster_is_members_owner(f->marathon->options.roster, owner))
-        return;
-    AUTO_FREE char *key = mem_printf("%s %s", noun, id);
-    findings_raise(f, &(struct trouble){TROUBLE_NAME_RESERVED, id, key, .user = owner,
-                                        .values = {noun, owner, holder}});
-}
-
-void member_report_dotted_name(struct findings *f, const char *noun, const char *name,
-                               const char *owner)
-{
-    const char *dot = strchr(name, '.');
-    if (dot == NULL)
-        return;
-    AUTO_FREE char *space = mem_strndup(name, (size_t)(dot - name));
-    member_report_name(f, noun, name, owner,
-                       roster_find_namespace_owner(f->marathon->options.roster, space));
-}
-
 static const char *find_unallowed_access(struct rest_call *c, const Marathon__App *app)
 {
     const char *owner = definition_user(app), *found = member_find_node_access(app);

@@ -62,10 +62,3 @@ void member_confine_job(const struct marathon *m, Marathon__App *app, struct are
 // Raises a trouble if stored work has an `access`, which may be NULL, that its owner may not have.
 void member_report_node_access(struct findings *f, const char *noun, const char *id,
                                const char *owner, const char *access);
-// The same if `holder`, the owner of the namespace that the work's name is in, is somebody else.
-// `holder` may be NULL.
-void member_report_name(struct findings *f, const char *noun, const char *id, const char *owner,
-                        const char *holder);
-// That for a name such as "ann.backup", whose first part is the namespace.
-void member_report_dotted_name(struct findings *f, const char *noun, const char *name,
-                               const char *owner);

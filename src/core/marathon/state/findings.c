@@ -2,6 +2,12 @@
 
 #include "marathon/state/findings.h"
 
+#include <string.h>
+
+#include "auth/roster.h"
+#include "base/mem.h"
+#include "base/text.h"
+
 enum { LOOKS_PER_TROUBLE = 20 };
 
 struct map_entry *findings_next(struct findings *f, const struct map *map)
@@ -24,4 +30,26 @@ void findings_raise(struct findings *f, const struct trouble *trouble)
 const char *findings_user(const struct findings *f, const char *user)
 {
     return user != NULL ? user : f->marathon->options.user;
+}
+
+void findings_check_name(struct findings *f, const char *noun, const char *id, const char *owner,
+                         const char *holder)
+{
+    if (holder == NULL || text_is_equal(holder, owner) ||
+        !roster_is_members_owner(f->marathon->options.roster, owner))
+        return;
+    AUTO_FREE char *key = mem_printf("%s %s", noun, id);
+    findings_raise(f, &(struct trouble){TROUBLE_NAME_RESERVED, id, key, .user = owner,
+                                        .values = {noun, owner, holder}});
+}
+
+void findings_check_dotted_name(struct findings *f, const char *noun, const char *name,
+                                const char *owner)
+{
+    const char *dot = strchr(name, '.');
+    if (dot == NULL)
+        return;
+    AUTO_FREE char *space = mem_strndup(name, (size_t)(dot - name));
+    findings_check_name(f, noun, name, owner,
+                        roster_find_namespace_owner(f->marathon->options.roster, space));
 }

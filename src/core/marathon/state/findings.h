@@ -39,5 +39,12 @@ typedef bool findings_fn(struct findings *f);
 // has moved its entries, it begins anew.
 struct map_entry *findings_next(struct findings *f, const struct map *map);
 void findings_raise(struct findings *f, const struct trouble *trouble);
+// Raises a trouble if `holder`, the owner of the namespace that a member's work is in, is somebody
+// else. `holder` may be NULL.
+void findings_check_name(struct findings *f, const char *noun, const char *id, const char *owner,
+                         const char *holder);
+// The same for a name such as "ann.backup", whose first part is the namespace.
+void findings_check_dotted_name(struct findings *f, const char *noun, const char *name,
+                                const char *owner);
 // Returns the `user` for a trouble. Work that names no user belongs to the service's user.
 const char *findings_user(const struct findings *f, const char *user);

@@ -5,7 +5,6 @@
 #include <stdlib.h>
 
 #include "marathon/agents/nodes.h"
-#include "marathon/scheduler/member.h"
 #include "marathon/state/asker.h"
 #include "marathon/volumes/reservation_parts.h"
 #include "marathon/volumes/volume_parts.h"
@@ -298,7 +297,7 @@ bool volumes_find_troubles(struct findings *f)
         if (entry == NULL)
             return true;
         const struct volume *v = entry->value;
-        member_report_dotted_name(f, "volume", v->name, v->user);
+        findings_check_dotted_name(f, "volume", v->name, v->user);
         struct trouble trouble = {.subject = v->name, .user = v->user};
         if (v->is_undecided) {
             raise_undecided(f, v);
