@@ -43,10 +43,10 @@ class SlurmCluster:
     """With `are_apart`, each agent has its own hostname and knows those of the others. It also has its own /dev/shm, where the
     workers of a cancelled job leave their semaphores. That needs root."""
 
-    def __init__(self, cluster, count=3, are_apart=False, login=None, **master_flags):
+    def __init__(self, cluster, count=3, are_apart=False, login=None, headroom=None, **master_flags):
         self.cluster = cluster
         self.master = cluster.start_master(allocation_interval="50ms", **master_flags)
-        self.service = Marathon(cluster, self.master, http_credentials=login).launch()
+        self.service = Marathon(cluster, self.master, http_credentials=login, headroom=headroom).launch()
         with open(cluster.path("hosts"), "w", encoding="utf-8") as file:
             file.write("127.0.0.1 localhost\n" + "".join("127.0.0.%d n%d\n" % (i + 1, i) for i in range(1, count + 1)))
         self.agents = []

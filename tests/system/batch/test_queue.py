@@ -85,7 +85,7 @@ def test_two_busy_users_for_minutes(cluster):
 
 
 def test_a_run_for_all_nodes_starts_on_time_and_gaps_are_filled(cluster):
-    service, folder = start(cluster, 3, 2)
+    service, folder = start(cluster, 3, 2, headroom=0)  # which would outlast the app
     cid = submit_as(service, "cid", "touch runs; " + UNTIL_TOLD, folder, limit=3600)
     wait_for((folder / "runs").exists, what="the first run")
     bob = submit_as(service, "bob", "true", cpus=2, limit=600, nodes=3)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Jobs for whole nodes, while an app runs on each node as the ingress does. Nodes have 4 CPUs."""
+"""Jobs for whole nodes, while an app runs on each node as the ingress does. Nodes have 4 CPUs, and keep no headroom."""
 
 import json
 
@@ -11,7 +11,7 @@ SHOW = "--wrap='echo $SLURM_CPUS_ON_NODE $SLURM_MEM_PER_NODE'"
 
 
 def run(cluster, instances, script):
-    slurm = SlurmCluster(cluster, 2)
+    slurm = SlurmCluster(cluster, 2, headroom=0)
     deploy = f"echo '{json.dumps({**PROXY, 'instances': instances})}' | mesos app deploy - --wait --watch=0 >log 2>&1 || cat log\n"
     return slurm.shell(deploy + script, 60, PATH=slurm.environment["PATH"] + ":" + BIN).splitlines()
 
