@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`./dev cluster` on bare machines, and the signed apt repository."""
+"""`./dev cluster` on bare machines, and the signed apt repository. test_upgrade_story.py has `./dev upgrade`."""
 
 import json
 import os

@@ -5,7 +5,6 @@ import json
 import re
 
 import lab as labs
-import pages
 
 APP = {"id": "/web", "cmd": "exec python3 -m http.server $PORT0", "cpus": 0.25, "mem": 64, "instances": 3,
        "constraints": [["hostname", "UNIQUE"]]}
@@ -99,35 +98,6 @@ def live_through_a_year(cluster):
     rebooted.reboot()
     assert sorted(agent["id"] for agent in cluster.check_nothing_changed(but=rebooted)["slaves"]) == ids
     check_limits(cluster)
-
-
-def test_an_upgrade_from_the_last_release(lab):
-    cluster = Cluster([lab.boot(name, cgroups=1) for name in ("m1", "m2", "m3")])
-    for machine in cluster.machines:
-        machine.install_released()
-        set_up(machine)
-        machine.check("echo cgroups/cpu,cgroups/mem >/etc/mesos-slave/isolation; touch '/etc/mesos-slave/?cgroups_enable_cfs'")
-    for machine in cluster.machines:
-        machine.check("systemctl start " + UNITS)
-    cluster.wait_until_well(0)
-    cluster.deploy(APP)
-    check_limits(cluster)
-
-    leader = cluster.find_leader()
-    former = json.loads(leader.check("curl -sf localhost:5050/version"))["meseta_version"]
-    reader = pages.Reader(lab, "docs/admin/upgrading.md")
-    backup, *steps = [step for step in reader.steps if step.section == "Upgrade by hand"]
-    reader.run(backup, cluster.machines[0])
-    for machine in sorted(cluster.machines, key=lambda machine: machine is leader):
-        machine.check("echo 'deb [trusted=yes] file:/srv/meseta ./' >/etc/apt/sources.list.d/meseta.list")
-        if machine is leader:  # the limits also hold while the restart waits
-            machine.install()
-            assert machine.check(LOOK) == cluster.tasks[machine]
-        reader.steps = list(steps)
-        reader.follow(on=[machine])
-        assert former not in machine.check("curl -sf localhost:5050/version localhost:5051/version")
-        cluster.check_nothing_changed()
-    live_through_a_year(cluster)
 
 
 def test_a_new_installation(lab):
