@@ -196,7 +196,7 @@ def test_without_the_setting_nothing_is_probed(hub, cluster):
     master, machine = cluster.start_master(ip=OUTSIDE), hub.add()
     shell(machine, "sysctl -w net.ipv4.ip_forward=0")
     agent = cluster.start_agent(master, prefix=machine.prefix, ip=machine.ip, node_features="bridge", bridge_subnet="10.212.7.0/28",
-                                resources="cpus:20;mem:2000")
+                                resources="cpus:20;mem:2000", probe_network="false")
     scheduler = cluster.scheduler(master)
     task = make_task("exec sleep 1000")
     scheduler.launch(scheduler.take_offer(), [task])
