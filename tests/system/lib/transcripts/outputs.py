@@ -26,7 +26,7 @@ def parse_json(text: str):
 
 def list_types(value, path: str):
     yield path, "number" if type(value) in (int, float) else type(value).__name__
-    if isinstance(value, list) and path != ".troubles":
+    if isinstance(value, list) and path not in (".troubles", ".unknown"):
         for item in value:
             yield from list_types(item, path + "[]")
     elif isinstance(value, dict) and path != ".counts" and path.count(".") < KEY_LEVELS:
