@@ -40,7 +40,7 @@ def run_shell(script, environment, parent, timeout=60):
 
 
 class SlurmCluster:
-    """With `are_apart`, each agent has its own hostname and knows those of the others. It also has its own /dev/shm, where the
+    """With `are_apart`, each agent has its own hostname and knows those of the others. It also has its own /mnt, and /dev/shm, where the
     workers of a cancelled job leave their semaphores. That needs root."""
 
     def __init__(self, cluster, count=3, are_apart=False, login=None, headroom=None, **master_flags):
@@ -52,7 +52,8 @@ class SlurmCluster:
         self.agents = []
         for i in range(1, count + 1):
             apart = ["unshare", "--uts", "--mount", "sh", "-c",
-                     'hostname n%d && mount --bind "$0" /etc/hosts && mount -t tmpfs shm /dev/shm && exec "$@"' % i, cluster.path("hosts")]
+                     'hostname n%d && mount --bind "$0" /etc/hosts && mount -t tmpfs shm /dev/shm && mount -t tmpfs own /mnt && exec "$@"' % i,
+                     cluster.path("hosts")]
             ports = ",".join("%d-%d" % (port, port) for port in {find_port() for _ in range(3)})
             self.agents.append(cluster.start_agent(
                 self.master, wait=False, prefix=apart if are_apart else (), ip="127.0.0.%d" % (i + 1), hostname="n%d" % i,
