@@ -22,6 +22,8 @@ IMPORTS = "import sys; sys.path[:1] = 'tests/machines', 'tests/system'; import d
 def find_timeout(row: Row) -> float:
     if plan.is_soak(row):
         return 3600 + 2 * float(os.environ.get("MESETA_SOAK_SECONDS", "3600"))
+    if row.name == "tidy-changed":
+        return 3600  # a change can touch every file
     return 8 * 3600 if plan.PARTS["package"](row) else 1200 + 3 * row.seconds
 
 
