@@ -95,7 +95,8 @@ static int set_acl(int fd, mode_t mode, const uid_t *users, size_t count, unsign
     *at++ = (struct posix_acl_xattr_entry){ACL_GROUP_OBJ, of_group, 0};
     *at++ = (struct posix_acl_xattr_entry){ACL_MASK, rights | of_group, 0};
     *at++ = (struct posix_acl_xattr_entry){ACL_OTHER, 0, 0};
-    return fsetxattr(fd, "system.posix_acl_access", &acl, (size_t)((char *)at - (char *)&acl), 0);
+    size_t size = sizeof(acl.head) + (size_t)(at - acl.entries) * sizeof(*at);
+    return fsetxattr(fd, "system.posix_acl_access", &acl, size, 0);
 }
 
 // An ACL leaves the sandbox to its owner and closed to others. Without ACLs, only the owner's

@@ -170,7 +170,7 @@ static void send_entries(struct group *g, struct peer *peer, uint64_t previous, 
 
 static void send_to_peer(struct group *g, struct peer *peer, const struct raft_message *sent)
 {
-    struct message message = {.to_id = sent->server_id};
+    struct message message = {.type = MESSAGE_APPENDED, .to_id = sent->server_id};
     switch (sent->type) {
     case RAFT_IO_APPEND_ENTRIES: {
         uint64_t previous = sent->append_entries.prev_log_index;
@@ -499,6 +499,8 @@ void group_engine_restart(struct group *g)
 void group_engine_stand(struct group *g)
 {
     group_engine_restart(g);
+    if (g->engine == NULL) // its log is set aside
+        return;
     g->engine->skipped_ms = (raft_time)(2 * g->tuning.election_timeout_ns / NS_PER_MS);
     group_engine_beat(g);
 }
@@ -619,6 +621,7 @@ static void receive_vote(struct group *g, struct peer *peer, const struct messag
     const struct seat *seat = group_seat_of(&g->roster, g->id);
     if (seat == NULL)
         return;
+    CHECK(e->raft.configuration.servers != NULL);
     struct raft_server *self = &e->raft.configuration.servers[seat - g->roster.seats];
     self->role = RAFT_VOTER;
     feed(g, peer, message->from_id, &fed);
@@ -650,7 +653,8 @@ static void receive_voted(struct group *g, struct peer *peer, const struct messa
 static void receive_take_over(struct group *g, struct peer *peer, const struct message *message)
 {
     // libraft obeys only the leader from which it has had entries.
-    struct message beat = {.from_id = message->from_id, .append.previous_index = g->commit};
+    struct message beat = {
+        .type = MESSAGE_APPEND, .from_id = message->from_id, .append.previous_index = g->commit};
     receive_entries(g, peer, &beat);
     struct raft_message fed = {
         .type = RAFT_IO_TIMEOUT_NOW,

@@ -77,9 +77,10 @@ static bool store_preempted_as_such(struct migrating *state, struct arena *arena
     (void)state;
     JSON_TREE_FOREACH (json_tree_get(page, "rows"), row) {
         struct json_tree *flags = row->count > 3 ? row->first->next->next->next : NULL;
-        if (flags == NULL || (strtoll(flags->text ?: "", NULL, 10) & FLAG_PREEMPTED) == 0)
+        long long bits = flags != NULL ? strtoll(flags->text ?: "", NULL, 10) : 0;
+        if ((bits & FLAG_PREEMPTED) == 0)
             continue;
-        flags->text = arena_printf(arena, "%lld", strtoll(flags->text, NULL, 10) - FLAG_PREEMPTED);
+        flags->text = arena_printf(arena, "%lld", bits - FLAG_PREEMPTED);
         for (struct json_tree *cell = row->first->next; cell != flags; cell = cell->next)
             if (strtoll(cell->text ?: "", NULL, 10) == ELEMENT_FAILED)
                 cell->text = arena_printf(arena, "%d", ELEMENT_PREEMPTED);

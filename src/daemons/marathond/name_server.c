@@ -293,7 +293,7 @@ void name_server_show_hosts(void *ctx, struct http_request *r)
     struct json_writer w;
     json_begin(&w, &body);
     json_array_open(&w);
-    for (size_t n = 1; n <= dns_count_answers(&response); n++) {
+    for (size_t n = 1; response.data != NULL && n <= dns_count_answers(&response); n++) {
         char ip[INET_ADDRSTRLEN];
         inet_ntop(AF_INET, response.data + DNS_HEADER_SIZE + n * A_RECORD_SIZE - 4, ip, sizeof(ip));
         json_object_open(&w);

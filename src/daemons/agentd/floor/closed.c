@@ -303,11 +303,11 @@ void closed_add_found(struct closed_watch *w, const char *path, const struct sta
     add(sums, arena, write_key(CLOSED_BY_UID, (long)file->stx_uid, key), gain);
 }
 
-// Empties the queue of that namespace, or else of the disk. `c` is NULL if the events are of no
-// interest.
-static void read_events(struct closed_watch *w, struct followed *space, struct collecting *c)
+// Empties a queue. `space` is its namespace, or NULL for the disk's. `c` is NULL if the events are
+// of no interest.
+static void read_events(struct closed_watch *w, int fd, struct followed *space,
+                        struct collecting *c)
 {
-    const int fd = space != NULL ? space->fd : w->fd;
     char key[KEY_SIZE];
     AUTO_FREE char *buffer = mem_alloc(BUFFER_SIZE);
     ssize_t size;
@@ -331,8 +331,8 @@ void closed_skip(struct closed_watch *watch)
 {
     forget_sizes(watch);
     drop_followed(watch, true);
-    read_events(watch, &watch->own, NULL);
-    read_events(watch, NULL, NULL);
+    read_events(watch, watch->own.fd, &watch->own, NULL);
+    read_events(watch, watch->fd, NULL, NULL);
 }
 
 void closed_collect(struct closed_watch *watch, const char *work_dir, int64_t since,
@@ -344,9 +344,9 @@ void closed_collect(struct closed_watch *watch, const char *work_dir, int64_t si
         .work_dir = work_dir, .disk_fd = disk_fd, .since = since, .arena = scratch};
     subtract_deleted(watch, disk_fd, arena, sums); // first, since a new file may have the inode
     MAP_FOREACH (&watch->followed, entry)
-        read_events(watch, entry->value, &c);
-    read_events(watch, &watch->own, &c);
-    read_events(watch, NULL, &c);
+        read_events(watch, ((struct followed *)entry->value)->fd, entry->value, &c);
+    read_events(watch, watch->own.fd, &watch->own, &c);
+    read_events(watch, watch->fd, NULL, &c);
     map_free(&c.spaces);
     drop_followed(watch, false);
     MAP_FOREACH (&c.sums, entry) {
