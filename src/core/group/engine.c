@@ -619,9 +619,8 @@ static void receive_vote(struct group *g, struct peer *peer, const struct messag
     // A learner may not know yet that it was promoted, and libraft would withhold a vote that the
     // candidate needs. Only candidates that list it as a voter count its answer.
     const struct seat *seat = group_seat_of(&g->roster, g->id);
-    if (seat == NULL)
+    if (seat == NULL || e == NULL)
         return;
-    CHECK(e->raft.configuration.servers != NULL);
     struct raft_server *self = &e->raft.configuration.servers[seat - g->roster.seats];
     self->role = RAFT_VOTER;
     feed(g, peer, message->from_id, &fed);
