@@ -153,7 +153,7 @@ class World:
         before = self.registry()[0]
         agent = self.start_agent(self.spare)
         assert agent.stop(signal.SIGUSR1) == 0
-        wait_for(lambda: len(self.registry()[1]) == AGENTS + 1, 10, "the spare agent to be forgotten")
+        wait_for(lambda: len(self.registry()[1]) == AGENTS + len(zookeeper.FIRST_ENTRIES), 10, "the spare agent to be forgotten")
         after = self.registry()[0]
         assert after[0] == before[0] and after[1] >= before[1] + 2
 

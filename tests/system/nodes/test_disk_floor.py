@@ -297,7 +297,7 @@ def test_a_filler_is_found_without_fanotify(cluster, master):
 
 @pytest.mark.parametrize("table, kind", [("data/table", "mounted"), ("table", "mounted"), ("data/table", "linked")])
 def test_a_busy_database_stays_while_its_user_fills_the_disk(site, table, kind):
-    read_failure = site.start_with_volume(f"touch ready; while :; do head -c 2M /dev/zero >{table}; sleep 0.05; done 2>&-", kind)
+    read_failure = site.start_with_volume(f"touch ready; while :; do head -c 2M /dev/zero 1<>{table}; sleep 0.05; done 2>&-", kind)
     wait_for(lambda: site.find("ready"), what="the database")
     subprocess.run(f"for i in $(seq 110); do {WRITE}{site.disk.inside}/$i; sleep 0.05; done", shell=True, check=True)
     assert not read_failure() and not list_problems(site.master, "agent_stopped_filler")
