@@ -241,6 +241,18 @@ def test_jobs_do_not_answer_for_their_users_shell(site):
     assert not list_problems(site.master, "agent_stopped_filler")
 
 
+def test_a_stopped_job_that_is_submitted_again_waits_for_room(site):
+    home = Path(site.disk.inside, "home")
+    home.mkdir()
+    volume = site.create_volume("db", 25)
+    command = slowly(WRITE + site.disk.path + "/home/$MESOS_JOB_ID.$i")
+    assert STOPPED in wait_ended(site.service, submit(site.service, command), 60)[0]["message"]
+    again = submit(site.service, command)
+    wait_for(lambda: "Free that room first" in str(elements(site.service, again)), 60, "the refusal")
+    assert len({path.stem for path in home.iterdir()}) == 1
+    Path(volume, "table").write_bytes(bytes(20 * MB))
+
+
 def test_an_app_that_was_stopped_waits_for_room(site):
     home = Path(site.disk.inside, "home")
     home.mkdir()

@@ -12,7 +12,7 @@
 // A stopped job loses only its newest files, down to the floor. Work that was stopped cannot start
 // here again until the room is back, or each of its tasks would take a further part.
 // Short jobs end before they have taken much. So what they leave outside their sandboxes is added
-// up for each user, and then all her jobs are refused.
+// up for each user. That, or a stopped job whose files stay, has all her jobs refused.
 //
 // A writer can take the whole floor between two looks, and its files may have to stay. So a disk
 // with volumes also has a *ballast*, a file without a name. It is given up when the disk is
@@ -123,6 +123,7 @@ static struct stop *stop_task(struct agent_defence *f, const struct executor_fil
                       .needed_free = e->has_results ? 0 : level->free + e->excess[unit] / 2 + 1};
     if (2 * (e->now.sandbox[unit] - e->before.sandbox[unit]) >= e->growth[unit])
         stop->sandbox = arena_strdup(arena, e->directory);
+    stop->is_of_user = e->is_job && stop->sandbox == NULL; // she would submit it again
     AUTO_FREE char *amount = holders_tell_amount(measure_total(e, unit), unit);
     stop->trouble = (struct trouble){
         .kind = TROUBLE_AGENT_STOPPED_FILLER,
@@ -277,7 +278,7 @@ static void judge_ended_jobs(struct agent_defence *f, const struct measurement *
         e.has_results = false;
         e.before = e.now; // so that its sandbox stays
         e.outside[FLOOR_BYTES] = e.growth[FLOOR_BYTES] = e.excess[FLOOR_BYTES] = *left;
-        stop_task(f, &e, FLOOR_BYTES, level, now)->is_of_user = true;
+        stop_task(f, &e, FLOOR_BYTES, level, now);
         *left = 0;
     }
 }
