@@ -177,7 +177,7 @@ def test_the_bridge_works_where_the_policy_drops(hub, cluster):
         iptables(*rule.split())
     before = iptables("-S")
     master = cluster.start_master(ip=outside)
-    cluster.start_agent(master, prefix=node.prefix, ip=node.ip, node_features="bridge")
+    cluster.start_agent(master, prefix=node.prefix, ip=node.ip, node_features="bridge", probe_network="false")  # a probe has rules too
     scheduler = cluster.scheduler(master)
     mappings = [{"host_port": 31080, "container_port": 80}, {"host_port": 31082, "container_port": 82}]
     serve = "import socket, time; ports = [socket.create_server(('', port)) for port in (80, 81, 82)]; time.sleep(1000)"
