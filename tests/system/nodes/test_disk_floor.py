@@ -38,10 +38,10 @@ def slowly(step, count=70):
 
 
 class Site:
-    """One agent on a disk of 64 MB."""
+    """One agent on a small disk."""
 
-    def __init__(self, cluster, master, prefix=(), **flags):
-        self.cluster, self.master, self.disk = cluster, master, Disk(cluster, "64m,nr_inodes=5000")
+    def __init__(self, cluster, master, prefix=(), size="64m", **flags):
+        self.cluster, self.master, self.disk = cluster, master, Disk(cluster, size + ",nr_inodes=5000")
         self.agent = cluster.start_agent(master, prefix=[*self.disk.prefix, *prefix], work_dir=self.disk.path + "/work",
                                          resources="cpus:8;mem:4096;disk:1000", **flags)
         self.service, self.mesos = Marathon(cluster, master, mesos_role="store").start(), Cli(cluster, master)
@@ -409,6 +409,19 @@ def test_a_writer_that_takes_all_room_at_once_and_whose_files_stay(site, place):
         assert table.read_bytes() == b"r" * MB * (number + 1) and big.stat().st_size > 40 * MB
         big.unlink()
     site.assert_kept(result, 2)
+
+
+def test_a_slow_writer_does_not_get_the_ballast(cluster, master):
+    site = Site(cluster, master, size="256m")
+    os.mkdir(site.disk.inside + "/home")
+    site.create_volume("db", 10)
+    site.wait_ballast()
+    fill_up_to(site.disk, 0.969)
+    left = site.free()
+    job = submit(site.service, f"exec 5>{site.disk.path}/home/big; " + slowly("head -c 64K /dev/zero >&5", 400))
+    (ended,) = wait_ended(site.service, job, 60)
+    assert STOPPED in ended["message"] and "/home" in ended["message"]
+    assert os.path.getsize(site.disk.inside + "/home/big") < left < site.free()
 
 
 def test_a_job_fills_the_disk_while_its_agent_is_down(site):

@@ -16,7 +16,8 @@
 //
 // A writer can take the whole floor between two looks, and its files may have to stay. So a disk
 // with volumes also has a *ballast*, a file without a name. It is given up when the disk is
-// exhausted and no task is left to stop, and comes back once there is plenty of room.
+// exhausted and no task is left to stop, and comes back once there is plenty of room. Meanwhile its
+// room counts as used when tasks are judged, so that a slow writer does not get it.
 
 #include "agentd/floor/defence.h"
 
@@ -89,6 +90,8 @@ struct agent_defence {
     struct round *running;
     struct closed_watch *watch;          // NULL while a round has it
     int ballast_fd;                      // -1: there is none, or the round has it
+    int64_t ballast_size;                // of the last one that was ordered
+    bool has_given_ballast;              // and no new one is ordered yet
     bool has_ordered_ballast;            // in the last round, which may have failed to make it
     struct measurement *last, *baseline; // they may be the same
     bool is_due;                         // whatever the next look shows
@@ -135,9 +138,10 @@ static struct stop *stop_task(struct agent_defence *f, const struct executor_fil
     };
     map_put(&f->stops, e->container_id, stop);
     const char *fate = e->is_job ? "its newest files are deleted" : "its sandbox is emptied";
-    AUTO_FREE char *message =
-        mem_printf("Stopped because it was filling the disk of its node: it had %s, and %s", amount,
-                   stop->sandbox != NULL ? fate : "its sandbox and persistent volumes are kept");
+    AUTO_FREE char *message = mem_printf(
+        "Stopped because it was filling the disk of its node: it had %s, such as in %s, and %s",
+        amount, e->path[unit],
+        stop->sandbox != NULL ? fate : "its sandbox and persistent volumes are kept");
     agent_stop_for_disk(f->daemon->agent, e->container_id, message);
     return stop;
 }
@@ -230,7 +234,10 @@ static bool stop_fillers(struct agent_defence *f, const struct measurement *m, e
                 e->growth[unit], e->excess[unit],
                 2 * e->volume_growth[unit] > e->growth[unit] || e->is_in_doubt, entry->value};
     }
-    count = floor_choose(&level, m->growth[unit], writers, count);
+    struct floor_level judged = level;
+    if (unit == FLOOR_BYTES && f->has_given_ballast)
+        judged.free = MAX(level.free - f->ballast_size, 0);
+    count = floor_choose(&judged, m->growth[unit], writers, count);
     for (size_t i = 0; i < count; i++)
         stop_task(f, writers[i].task, unit, &level, now);
     // No result pays for what a stopped task has taken.
@@ -453,6 +460,10 @@ static void start_round(struct agent_defence *f, const struct results_order *res
                             .ballast_fd = TAKE_FD(f->ballast_fd),
                             .ballast_size = ballast_size};
     f->has_ordered_ballast = ballast_size > 0;
+    if (ballast_size > 0 || round->ballast_fd >= 0)
+        f->has_given_ballast = ballast_size == 0;
+    if (ballast_size > 0)
+        f->ballast_size = ballast_size;
     memcpy(round->lack, f->lack, sizeof(f->lack));
     struct arena *arena = round->measurement->arena;
     if (results->wanted > 0) {
