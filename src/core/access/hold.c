@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A backup's accounts may have been removed since. So a restore *holds* their logins: a person gets
-// no pass, and no secret matches a service account. They keep their roles, so their work goes on.
+// no pass, and no secret matches a service account. Their tasks run on, but mesos-marathon starts
+// no new one for them, or for a project.
 // An account that an admin has added or changed since the restore is not held.
 //
 // Only an admin ends the hold. The nodes that return cannot, since each may have been off when
@@ -31,11 +32,14 @@ bool access_is_held(const struct access *a, const Meseta__Roster__Roster__Accoun
 
 void access_show_hold(const struct access *a, struct arena *arena, Meseta__Roster__Roster *roster)
 {
+    roster->has_holds_projects = roster->holds_projects = access_cluster(a)->holds_logins;
     for (size_t i = 0; i < roster->n_accounts; i++) {
         Meseta__Roster__Roster__Account shown = *roster->accounts[i];
-        if (shown.secret_hash == NULL || !access_is_held(a, &shown))
+        if (!access_is_held(a, &shown))
             continue;
-        shown.secret_hash = arena_printf(arena, HOLD_HASH_PREFIX "%s", shown.secret_hash);
+        WIRE_SET(&shown, is_held, true);
+        if (shown.secret_hash != NULL)
+            shown.secret_hash = arena_printf(arena, HOLD_HASH_PREFIX "%s", shown.secret_hash);
         roster->accounts[i] = arena_dup(arena, &shown, sizeof(shown));
     }
 }

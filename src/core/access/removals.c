@@ -7,7 +7,6 @@
 // What an admin grants after the restore is newer than any roster of the lost masters. So each such
 // grant is recorded, and exempt. The other rights of the same account or project are not.
 
-#include <inttypes.h>
 #include <sys/param.h>
 
 #include "access/internal.h"
@@ -112,15 +111,6 @@ void access_note_group(struct access *a, const char *name, const char *role)
     put_change(a, &change);
 }
 
-// Each user of a node can read the roster, so it has no secret's name. This is FNV-1a.
-static char *hash_name(struct access *a, const char *name)
-{
-    uint64_t hash = UINT64_C(0xcbf29ce484222325);
-    for (; *name != '\0'; name++)
-        hash = (hash ^ (unsigned char)*name) * UINT64_C(0x100000001b3);
-    return arena_printf(a->scratch, "%016" PRIx64, hash);
-}
-
 static bool awaits_renewal(const struct access *a, const Meseta__Roster__Roster__Change *change)
 {
     WIRE_FOREACH (access_cluster(a), changes, one)
@@ -137,7 +127,7 @@ void access_note_secret(struct access *a, const char *owner, const char *name, b
         return;
     Meseta__Roster__Roster__Change change = MESETA__ROSTER__ROSTER__CHANGE__INIT;
     change.name = (char *)owner;
-    change.secret = hash_name(a, name);
+    change.secret = roster_hash_secret(a->scratch, name);
     const char *key = arena_printf(a->scratch, "%s/%s", owner, name);
     const Meseta__Access__Secret *secret = access_get(a, ACCESS_SECRETS, key);
     if (secret != NULL)
@@ -292,7 +282,7 @@ static void remove_secret(struct repeat *r, const Meseta__Roster__Roster__Change
     MAP_FOREACH (access_table(r->access, ACCESS_SECRETS), entry) {
         const Meseta__Access__Secret *own = entry->value;
         if (strcmp(own->owner, later->name) != 0 ||
-            strcmp(hash_name(r->access, own->name), later->secret) != 0 ||
+            strcmp(roster_hash_secret(r->access->scratch, own->name), later->secret) != 0 ||
             (later->has_renewed && own->updated >= later->renewed) ||
             find_grant(r, ACCESS_SECRETS, entry->key) != NULL)
             continue;

@@ -5,6 +5,7 @@
 #include "auth/roster.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <string.h>
 
 #include "base/arena.h"
@@ -12,6 +13,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "model/project.h"
+#include "wire/shape.h"
 #include "wire/wire.h"
 
 struct roster {
@@ -23,6 +25,7 @@ struct roster {
     struct map projects; // by owner string
     struct map joined;   // an account's name -> a map like `projects`, with that account's projects
     struct map namespaces; // -> the owner string
+    struct map deleting;   // the owners that have deleted a secret, as keys
 };
 
 // Indexes an account by its Unix user. An admin counts too, since an agent's pass makes her a
@@ -71,6 +74,9 @@ static int index_message(struct roster *roster, struct error *err)
         index_project(roster, message->projects[i]);
     for (size_t i = 0; i < message->n_revoked; i++)
         map_put(&roster->revoked, message->revoked[i]->key, message->revoked[i]);
+    WIRE_FOREACH (message, changes, one)
+        if (one->secret != NULL && !one->has_renewed)
+            map_put(&roster->deleting, one->name, one);
     return 0;
 }
 
@@ -107,6 +113,7 @@ struct roster *roster_free(struct roster *roster)
     map_free(&roster->joined);
     map_free(&roster->projects);
     map_free(&roster->namespaces);
+    map_free(&roster->deleting);
     arena_free(roster->arena);
     mem_free(roster);
     return NULL;
@@ -177,6 +184,27 @@ bool roster_allows_node_access(const struct roster *roster, const char *owner)
 const char *roster_find_namespace_owner(const struct roster *roster, const char *name)
 {
     return roster != NULL ? map_get(&roster->namespaces, name) : NULL;
+}
+
+// This is FNV-1a.
+char *roster_hash_secret(struct arena *arena, const char *name)
+{
+    uint64_t hash = UINT64_C(0xcbf29ce484222325);
+    for (; *name != '\0'; name++)
+        hash = (hash ^ (unsigned char)*name) * UINT64_C(0x100000001b3);
+    return arena_printf(arena, "%016" PRIx64, hash);
+}
+
+bool roster_lacks_secret(const struct roster *roster, const char *owner, const char *name)
+{
+    if (!map_has(&roster->deleting, owner))
+        return false;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const char *hash = roster_hash_secret(arena, name);
+    WIRE_FOREACH (roster->message, changes, one)
+        if (text_is_equal(one->secret, hash) && strcmp(one->name, owner) == 0)
+            return !one->has_renewed;
+    return false;
 }
 
 bool roster_is_revoked(const struct roster *roster, const char *key)

@@ -53,6 +53,10 @@ bool roster_is_members_owner(const struct roster *roster, const char *owner);
 bool roster_allows_node_access(const struct roster *roster, const char *owner);
 // The owner with this namespace (model/project.h), or NULL. `roster` may be NULL.
 const char *roster_find_namespace_owner(const struct roster *roster, const char *name);
+// A secret's name as the roster's changes have it. Each user of a node can read those.
+char *roster_hash_secret(struct arena *arena, const char *name);
+// Whether this stored secret was deleted, and has not been set again.
+bool roster_lacks_secret(const struct roster *roster, const char *owner, const char *name);
 bool roster_is_revoked(const struct roster *roster, const char *key);
 // Whether all passes that this key has vouched for are void, as they are for a revoked key.
 bool roster_refuses_voucher(const struct roster *roster, const char *key);

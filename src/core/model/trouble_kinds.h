@@ -196,7 +196,8 @@
       "site refuse.",                                                                              \
       "mesos cluster authority")                                                                   \
     K(LOGINS_HELD, "logins_held", WARNING, "cluster",                                              \
-      "The restored users cannot log in, since some may have been removed after the backup.",      \
+      "The restored users can neither log in nor start work, since some may have been removed "    \
+      "after the backup.",                                                                         \
       "Remove those who have left, and run `mesos user confirm`.", \
       "mesos user list")                                                                           \
     K(ALERT_FAILED, "alert_failed", WARNING, "cluster",                                            \

@@ -247,10 +247,16 @@
       "label MESOS_MEMBER.",                                                                       \
       "mesos app info {0}")                                                                        \
     K(APP_BARRED, "app_barred", WARNING, "app",                                                    \
-      "{0} starts no instance, since its user was removed or lost that right.",                    \
+      "{0} still runs, but starts no instance, since its user was removed or lost that right.",    \
       "Make that user a member again, or delete the app. To keep it, deploy it without the "       \
       "label MESOS_MEMBER.",                                                                       \
       "mesos app info {0}")                                                                        \
+    K(APP_HELD, "app_held", CRITICAL, "app",                                                       \
+      "{0} starts no instance until an admin confirms the restored users.",                        \
+      "Remove those who have left, and run `mesos user confirm`.", "mesos app info {0}") \
+    K(APP_SECRET_GONE, "app_secret_gone", WARNING, "app",                                          \
+      "{0} still runs with the value of the secret {1}, which was removed.",                       \
+      "Set that secret anew and restart the app, or delete the app.", "mesos app info {0}")        \
     K(DEPLOYMENT_STUCK, "deployment_stuck", WARNING, "app",                                        \
       "The deployment of {0} is stuck, since {2}. The old ones still serve.",                      \
       "Remove that cause, and it goes on. If it has changed the definition, `mesos app rollback "  \
@@ -359,8 +365,8 @@
       "mesos job info run:{0}")                                                                    \
     K(RUN_BARRED, "run_barred", WARNING, "run",                                                    \
       "Job {0} of {1} waits in vain: the account that submitted it may start no more work.",       \
-      "Give that account its role back. `mesos job cancel` gives the job up, and also kills its "  \
-      "running tasks.",                                                                            \
+      "`mesos job cancel` gives the job up, and also kills its running tasks. If it is still "     \
+      "wanted, give that account its role back.",                                                  \
       "mesos job info run:{0}")                                                                    \
     K(RUN_HELD_BY_RESTORE, "run_held_by_restore", WARNING, "run",                                  \
       "Job {0} of {1} has tasks that a restore holds. They may have run after the backup.",        \

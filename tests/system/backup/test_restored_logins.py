@@ -20,13 +20,15 @@ def read_names(said, title):
 class Story:
     """A backup with ann, bob, two service accounts, a secret and a project. `remove` takes some of them away."""
 
-    def __init__(self, secure, agents):
+    def __init__(self, secure, agents, prepare=None):
         self.secure = secure.start(agents=agents, services=True, people=("ann", "bob"))
         self.logins = {name: name + ":" + self.ask("POST", "/meseta/accounts", {"name": name, "is_login": True})["secret"]
                        for name in ("kept", "ci")}
         self.ask("POST", "/meseta/projects", {"name": "shop", "create": True, "add": ["ann"]})
         self.ask("POST", "/meseta/secrets?owner=ann&name=leaked", "one")
         secure.wait_for_roster()
+        if prepare:
+            prepare(self)
         self.older = self.save("saved/cluster.tar")
 
     def ask(self, method, path, body=None):
@@ -139,6 +141,42 @@ def test_logins_are_held_until_an_admin_confirms(secure):
     story.confirm()
     story.wait_for_admitted("ann", "kept")
     wait_for(lambda: not story.is_held(), 30, "the end of the warning")
+
+
+def test_restored_work_waits_for_the_admin_and_late_removals_are_named(secure):
+    def deploy(story):
+        secret = {"env": {"KEY": {"secret": "leaked"}}}
+        image, bridge = {"runtime": "oci", "docker": {"image": "127.0.0.1:1/none"}}, [{"mode": "container/bridge"}]
+        for who, app in (("ann", {"id": "/anns", **secret}), ("bob", {"id": "/bobs"}), ("admin", {"id": "/admins"}),
+                         ("ann", {"id": "/shop/web", "user": "project:shop", "container": image, "networks": bridge})):
+            body = {"cmd": "sleep 1000", "cpus": 0.1, "mem": 32, **app}
+            wait_for(lambda who=who, body=body: secure.request(who, "POST", "/v2/apps", body, to=secure.service).status == 201, 30, app["id"])
+
+    def list_running():
+        return {one["appId"] for one in service.get("/v2/tasks")["tasks"] if one["state"] == "TASK_RUNNING"}
+
+    def list_named(kind):
+        return {one["subject"] for one in story.ask("GET", "/troubles")["troubles"] if one["kind"] == kind}
+
+    story = Story(secure, agents=0, prepare=deploy)
+    m1 = secure["m1"]
+    story.ask("DELETE", "/meseta/accounts?name=bob")
+    story.ask("DELETE", "/meseta/secrets?owner=ann&name=leaked")
+    secure.wait_for_roster()
+    lose(m1)
+    assert read_names(story.restore(), "Secrets:") == {"ann/leaked"}
+    service = story.r1.launch_service(work_dir=story.r1.service_dir)
+    wait_for(service.serves, 30, "the service")
+    story.r1.start_agent()
+    wait_for(lambda: list_named("app_held") == {"/anns", "/bobs", "/shop/web"} and list_running(), 60, "the held apps")
+    assert list_running() == {"/admins"}
+    story.confirm()
+    wait_for(lambda: list_running() >= {"/admins", "/anns", "/bobs"}, 30, "the members' apps")
+
+    m1.start_door()
+    secure.cluster.masters.remove(m1.master)
+    m1.master.restart()
+    wait_for(lambda: (list_named("app_barred"), list_named("app_secret_gone")) == ({"/bobs"}, {"/anns"}), 60, "the removals")
 
 
 def test_a_rehearsal_removes_nobody(secure):

@@ -388,10 +388,9 @@ static bool check_restart(struct rest_call *c, const struct app *app)
 {
     if (asker_is_member(c) || !app_is_barred(app))
         return true;
-    marathon_answer_error(c->answer, 409,
-                          "'%s' cannot restart: no task starts, since '%s' is no member any more, "
-                          "or has another user. Deploy it without the label " MAKER_LABEL,
-                          app->id, definition_maker(app->current.definition));
+    marathon_answer_error(
+        c->answer, 409, "'%s' cannot restart: %s", app->id,
+        account_tell_bar(c, definition_maker(app->current.definition), app_user(app)));
     return false;
 }
 

@@ -405,11 +405,8 @@ void warn_of_app(struct rest_call *c, const struct app *app)
     const Marathon__Container *container = app->current.definition->container;
     const Marathon__Docker *docker = WIRE_GET(container, docker);
     if (app_is_barred(app))
-        rest_warn(c,
-                  "%s: no task starts, since '%s' is no member any more, or has another user. An "
-                  "admin can delete it, or "
-                  "deploy it without the label " MAKER_LABEL,
-                  app->id, definition_maker(app->current.definition));
+        rest_warn(c, "%s: %s", app->id,
+                  account_tell_bar(c, definition_maker(app->current.definition), app_user(app)));
     if (!asker_reads(c, app_user(app))) {
         rest_warn(c, "%s: its commands, variables and messages are hidden from you", app->id);
         return;

@@ -6,6 +6,7 @@
 
 #include "marathon/apps/watch.h"
 
+#include "auth/roster.h"
 #include "base/text.h"
 #include "marathon/agents/nodes.h"
 #include "marathon/agents/partitions.h"
@@ -14,6 +15,7 @@
 #include "marathon/apps/former.h"
 #include "marathon/apps/once.h"
 #include "marathon/apps/rest_rights.h"
+#include "marathon/definition/secret.h"
 #include "marathon/ingress/ingress.h"
 #include "marathon/instances/digests.h"
 #include "marathon/instances/holding.h"
@@ -610,6 +612,11 @@ static void examine_spread(struct findings *f, struct app *app)
 
 // ---- all apps ----
 
+static bool waits_in_vain(const struct app *app)
+{
+    return app->scheduled_count > 0 && !queue_has_only_spare(app) && app_is_barred(app);
+}
+
 static void examine(struct findings *f, struct app *app)
 {
     struct watch *watch = watch_of(app);
@@ -625,9 +632,13 @@ static void examine(struct findings *f, struct app *app)
         watch->has_served = look.ready > 0;
     if (!is_short || marathon_now_ms(f->marathon) - app->current.time < PATIENCE_NS / NS_PER_MS)
         watch->is_known = true;
-    enum trouble_kind barred = look.ready > 0 ? TROUBLE_APP_BARRED : TROUBLE_APP_DOWN_BARRED;
-    if (app->scheduled_count > 0 && !queue_has_only_spare(app) && app_is_barred(app))
-        raise_about(f, app, (struct trouble){.kind = barred}, 0);
+    if (waits_in_vain(app) && app_is_held(app))
+        raise_about(f, app, (struct trouble){.kind = TROUBLE_APP_HELD}, 0);
+    else if (waits_in_vain(app))
+        raise_about(
+            f, app,
+            (struct trouble){.kind = look.ready > 0 ? TROUBLE_APP_BARRED : TROUBLE_APP_DOWN_BARRED},
+            0);
     else if (is_deployed(app) && once_state(app) == ONCE_FAILED)
         raise_about(f, app, (struct trouble){.kind = TROUBLE_STEP_FAILED}, 0);
     else if (exits_of(app).failed_count > 0)
@@ -684,6 +695,34 @@ static void examine_backup_checks(struct findings *f, const struct app *app)
     }
 }
 
+struct secret_search {
+    const struct marathon *marathon;
+    const char *lacking;
+};
+
+static void look_for_secret(void *ctx, const char *name, const char *user, const struct place *)
+{
+    struct secret_search *s = ctx;
+    const struct marathon_options *o = &s->marathon->options;
+    if (roster_lacks_secret(o->roster, user != NULL ? user : o->user, name))
+        s->lacking = name;
+}
+
+// Raises what the app's tasks still have, although it was removed: their user, or a secret.
+static void examine_removals(struct findings *f, const struct app *app)
+{
+    if (f->marathon->options.roster == NULL || app->is_removed ||
+        app->instance_count == app->scheduled_count)
+        return;
+    struct secret_search search = {.marathon = f->marathon};
+    secret_visit_stored(app->current.definition, NULL, look_for_secret, &search);
+    if (search.lacking != NULL)
+        raise_about(f, app, (struct trouble){TROUBLE_APP_SECRET_GONE, .values = {search.lacking}},
+                    0);
+    if (app_is_barred(app) && !app_is_held(app) && !waits_in_vain(app))
+        raise_about(f, app, (struct trouble){.kind = TROUBLE_APP_BARRED}, 0);
+}
+
 bool apps_find_troubles(struct findings *f)
 {
     while (f->looks > 0) {
@@ -700,6 +739,7 @@ bool apps_find_troubles(struct findings *f)
         rights_report_id(f, app);
         ingress_report_app(f, app);
         examine_backup_checks(f, app);
+        examine_removals(f, app);
         if (watch->is_well && (watch->pile_due == 0 || f->marathon->now.mono < watch->pile_due))
             f->figures.instances_wanted += app->current.spec.instances;
         else

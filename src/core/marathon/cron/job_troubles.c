@@ -8,6 +8,7 @@
 #include "marathon/cron/job.h"
 #include "marathon/cron/jobs.h"
 #include "marathon/scheduler/member.h"
+#include "marathon/state/asker.h"
 #include "marathon/state/findings.h"
 
 #define PATIENCE_NS (10 * NS_PER_S) // agents may be about to join
@@ -192,6 +193,8 @@ static bool examine_limit(struct findings *f, const struct job *job)
 
 static void examine_starts(struct findings *f, struct job *job)
 {
+    if (account_is_held(f->marathon, job_maker(job), job_user(job)))
+        return; // the master reports the hold
     if (job_is_barred(job))
         raise_about(f, job, (struct trouble){.kind = TROUBLE_JOB_BARRED});
     else if (is_invalid(f, job))

@@ -220,11 +220,8 @@ bool job_may_start(struct rest_call *c, const struct job *job)
 {
     if (!job_is_barred(job))
         return check_member(c, job->definition);
-    marathon_answer_error(c->answer, 403,
-                          "The maker of '%s' is no member any more, or has another user. An admin "
-                          "can delete the job, or "
-                          "define it without the label " MAKER_LABEL,
-                          job->id);
+    marathon_answer_error(c->answer, 403, "'%s' cannot run: %s", job->id,
+                          account_tell_bar(c, job_maker(job), job_user(job)));
     return false;
 }
 

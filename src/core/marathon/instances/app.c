@@ -98,6 +98,11 @@ bool app_is_barred(const struct app *app)
            account_is_barred(m, definition_maker(app->current.definition), app_user(app));
 }
 
+bool app_is_held(const struct app *app)
+{
+    return account_is_held(app->marathon, definition_maker(app->current.definition), app_user(app));
+}
+
 // ---- settling ----
 
 void app_touch(struct app *app)

@@ -118,7 +118,8 @@ struct app *app_find_any(const struct marathon *m, const char *id); // also a re
 // Replaces the app's definition by a copy of a normalized one.
 void app_define(struct app *app, const Marathon__App *definition);
 const char *app_user(const struct app *app); // as definition_user
-bool app_is_barred(const struct app *app);   // its maker's account may start no work any more
+bool app_is_barred(const struct app *app);   // its maker's account may start no work
+bool app_is_held(const struct app *app);     // that lasts only until a restore is confirmed
 void app_touch(struct app *app);             // its owner settles it in this step
 // Touches the app again by that monotonic time, and asks for offers then.
 void app_wake(struct app *app, int64_t deadline);

@@ -6,6 +6,7 @@
 
 #include "auth/guest.h"
 #include "auth/roster.h"
+#include "marathon/definition/maker.h"
 #include "marathon/state/outline.h"
 #include "model/project.h"
 
@@ -129,10 +130,35 @@ void asker_trim(struct rest_call *c, const char *user, size_t start)
         outline_cut(body, start + (body->data[start] == ','));
 }
 
-bool account_is_barred(const struct marathon *m, const char *principal, const char *user)
+static bool has_lost_right(const struct marathon *m, const char *principal, const char *user)
 {
     struct standing standing = roster_find_standing(m->options.roster, principal);
     if (standing.user == NULL) // a machine, or a login of a file
         return false;
     return !standing_acts_for(standing, user);
+}
+
+bool account_is_held(const struct marathon *m, const char *principal, const char *user)
+{
+    const struct roster *roster = m->options.roster;
+    if (roster == NULL || !roster_message(roster)->holds_projects ||
+        has_lost_right(m, principal, user))
+        return false;
+    return owner_is_project(user) ||
+           (principal != NULL && WIRE_GET(roster_find_account(roster, principal), is_held));
+}
+
+bool account_is_barred(const struct marathon *m, const char *principal, const char *user)
+{
+    return has_lost_right(m, principal, user) || account_is_held(m, principal, user);
+}
+
+const char *account_tell_bar(const struct rest_call *c, const char *principal, const char *user)
+{
+    if (account_is_held(c->marathon, principal, user))
+        return "no task starts until an admin confirms the restored users: `mesos user confirm`";
+    return arena_printf(c->arena,
+                        "no task starts, since '%s' is no member any more, or has another user. An "
+                        "admin can delete it, or deploy it without the label " MAKER_LABEL,
+                        principal);
 }

@@ -43,5 +43,9 @@ void asker_trim(struct rest_call *c, const char *user, size_t start);
     } while (false)
 
 // Returns whether the principal, which may be NULL, is an account that may start no work of that
-// user any more.
+// user: it has lost that right, or is held.
 bool account_is_barred(const struct marathon *m, const char *principal, const char *user);
+// Whether such work only waits for an admin to confirm a restore (core/access/hold.c).
+bool account_is_held(const struct marathon *m, const char *principal, const char *user);
+// Says why barred work does not start, and what helps.
+const char *account_tell_bar(const struct rest_call *c, const char *principal, const char *user);

@@ -54,6 +54,8 @@ static const char *tell_misfit(struct findings *f, struct run *run)
 // Returns false if the run can start some day, or is meant not to.
 static bool find_trouble(struct findings *f, struct run *run, struct trouble *trouble)
 {
+    if (account_is_held(f->marathon, run->owner, run->user))
+        return false; // the master reports the hold
     if (account_is_barred(f->marathon, run->owner, run->user)) {
         trouble->kind = TROUBLE_RUN_BARRED;
     } else if (run_is_let_down(run)) {

@@ -27,6 +27,7 @@
 #include "cli/frame/cli_story.h"
 #include "env/env.h"
 #include "membership/restored.h"
+#include "model/stack_label.h"
 #include "remote/cli_access.h"
 #include "remote/cli_progress.h"
 #include "settings/folder.h"
@@ -85,6 +86,16 @@ static const char *list_users(const struct restore *a)
     return names.size > 0 ? arena_strdup(a->cli->arena, names.data) : NULL;
 }
 
+// Returns OWNER/NAME of each secret that a person has set, or NULL without any.
+static const char *list_secrets(const struct restore *a)
+{
+    AUTO_BUF struct buf names = BUF_INIT;
+    MAP_FOREACH (access_table(a->contents.access, ACCESS_SECRETS), entry)
+        if (strstr(entry->key, "/" STACK_UPLOAD_PREFIX) == NULL)
+            add_name(&names, entry->key);
+    return names.size > 0 ? arena_strdup(a->cli->arena, names.data) : NULL;
+}
+
 static void describe(const struct restore *a)
 {
     struct cli *cli = a->cli;
@@ -109,6 +120,7 @@ static void describe(const struct restore *a)
     tell_fact(cli, "Masters", "masters", masters.data);
     tell_fact(cli, "Other nodes", "nodes", nodes.data);
     tell_fact(cli, "Users", "users", list_users(a));
+    tell_fact(cli, "Secrets", "secrets", list_secrets(a));
     tell_fact(cli, "State", "state", cli_backup_tell_parts(cli, &c->registry));
     tell_fact(cli, "Work", "work", c->has_service ? cli_backup_tell_parts(cli, &c->service) : NULL);
     tell_fact(cli, "Keys", "keys", arena_printf(cli->arena, "the CA's, and %s's", c->master));

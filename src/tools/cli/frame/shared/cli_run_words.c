@@ -31,7 +31,7 @@ static const char *const reasons[][2] = {
     {"MaxRunning", "waits for its turn"},
     {"RetryDelay", "waits for its retry"},
     {"FilesNodeDown", "waits for its files"},
-    {"InvalidAccount", "its user was removed"},
+    {"InvalidAccount", "its user was removed, or is held after a restore"},
 };
 
 const char *cli_run_text(struct cli *cli, const struct json_tree *json, const char *key)
