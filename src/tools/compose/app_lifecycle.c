@@ -37,7 +37,7 @@ static void add_dependencies(const struct translation *t, bool is_once)
 // Returns whether another service depends on this one with that condition.
 static bool is_awaited(const struct translation *t, const char *condition)
 {
-    JSON_TREE_FOREACH (json_tree_get(t->c->model, "services"), other) {
+    JSON_TREE_FOREACH (t->c->enabled, other) {
         const struct json_tree *dependency =
             json_tree_get(json_tree_get(other, "depends_on"), t->service->key);
         if (strcmp(json_tree_text(dependency, "condition"), condition) == 0)
@@ -48,7 +48,7 @@ static bool is_awaited(const struct translation *t, const char *condition)
 
 static bool has_order(const struct compose *c)
 {
-    JSON_TREE_FOREACH (json_tree_get(c->model, "services"), service)
+    JSON_TREE_FOREACH (c->enabled, service)
         if (json_tree_get(service, "depends_on")->count > 0)
             return true;
     return false;
@@ -285,6 +285,7 @@ void compose_add_lifecycle(const struct translation *t)
     struct compose *c = t->c;
     const struct json_tree *deploy = json_tree_get(t->service, "deploy");
     const struct json_tree *check = json_tree_get(t->service, "healthcheck");
+    const struct json_tree *update = json_tree_get(deploy, "update_config");
     bool is_once =
         is_awaited(t, "service_completed_successfully") || json_tree_is_true(t->service, "x-once");
     struct restart restart = read_restart(t);
@@ -300,10 +301,11 @@ void compose_add_lifecycle(const struct translation *t)
     if (compose_find(deploy, "restart_policy.delay") != NULL)
         compose_set_integer(c, t->app, "backoffSeconds",
                             find_seconds(deploy, "restart_policy.delay", 0));
+    c->stack->rolls_back |= strcmp(json_tree_text(update, "failure_action"), "rollback") == 0;
     if (!is_once) {
         add_restart_policy(t, restart);
         add_health_check(t, check);
-        add_update_rules(t, json_tree_get(deploy, "update_config"));
+        add_update_rules(t, update);
         if (compose_has_one_replica(t->service))
             compose_set_true(c, t->app, "autoVolume");
         return;

@@ -133,7 +133,7 @@ static struct bind *note_bind(struct compose *c, const struct json_tree *mount)
 
 void compose_note_binds(struct compose *c)
 {
-    JSON_TREE_FOREACH (json_tree_get(c->model, "services"), service)
+    JSON_TREE_FOREACH (c->enabled, service)
         JSON_TREE_FOREACH (json_tree_get(service, "volumes"), mount)
             if (c->binds.count > ENTRIES_MAX)
                 REFUSE(c, c->model, "a stack may mount at most %d paths", ENTRIES_MAX);

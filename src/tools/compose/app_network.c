@@ -29,7 +29,7 @@ static struct json_tree *find_names(const struct translation *t)
     JSON_TREE_FOREACH (t->service, one)
         if (words_have("container_name hostname", one->key))
             add_alias(c, names, one, one->text);
-    JSON_TREE_FOREACH (json_tree_get(c->model, "services"), other)
+    JSON_TREE_FOREACH (c->enabled, other)
         JSON_TREE_FOREACH (json_tree_get(other, "links"), link)
             if (text_starts_with(link->text, link_start) && names->count < ENTRIES_MAX)
                 add_alias(c, names, link, link->text + strlen(link_start));

@@ -88,6 +88,8 @@ static void add_image(const struct translation *t)
         REFUSE(c, image, "'%s' is no image. Check its variables", image->text);
     else if (build != NULL)
         WARN(c, build, "'build' has no effect: the nodes pull %s, so push it first", image->text);
+    if (build != NULL)
+        json_tree_add(c->stack->built, json_tree_new(c->arena, JSON_TREE_TEXT, t->service->key));
     if (policy == NULL || words_have("missing if_not_present", policy->text))
         return;
     if (strcmp(policy->text, "always") == 0)

@@ -327,6 +327,8 @@ struct compose_stack *compose_read(struct arena *arena, const struct compose_inp
                         .arena_size_max = arena_size(arena) + MEMORY_MAX};
     stack->external_volumes = json_tree_new(arena, JSON_TREE_ARRAY, NULL);
     stack->inactive = json_tree_new(arena, JSON_TREE_ARRAY, NULL);
+    stack->named = json_tree_new(arena, JSON_TREE_ARRAY, NULL);
+    stack->built = json_tree_new(arena, JSON_TREE_ARRAY, NULL);
     if (build_model(&c)) {
         compose_audit(&c, &compose_file_key, c.model);
         struct json_tree *group = compose_translate(&c);

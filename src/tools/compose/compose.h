@@ -37,7 +37,8 @@ struct compose_input {
     const char *const *overrides; // further Compose files
     const char *const *env_files; // in place of .env
     const char *const *profiles;
-    const char *name; // of the stack; NULL: as the files say
+    const char *const *services; // only these and what they depend on; NULL: all
+    const char *name;            // of the stack; NULL: as the files say
     char *const *environment;
 };
 
@@ -70,7 +71,11 @@ struct compose_stack {
     struct json_tree *group; // {"id": "/NAME", "apps": [{"id": "web", ...}]}; NULL unless accepted
     struct compose_secret *secrets;
     struct json_tree *external_volumes; // a list of the names of volumes that must exist
-    struct json_tree *inactive;       // a list of the names of the services whose profiles are off
+    // Lists of services, by their names in the files.
+    struct json_tree *inactive;       // left out: their profiles are off, or only others were named
+    struct json_tree *named;          // those of `compose_input.services`
+    struct json_tree *built;          // those of the model that have `build`
+    bool rolls_back;                  // a service of the model has `failure_action: rollback`
     struct compose_finding *findings; // by file and line
 };
 

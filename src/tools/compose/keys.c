@@ -98,7 +98,7 @@ static const struct compose_key restart_keys[] = {
 static const struct compose_key update_keys[] = {
     {"delay", .form = FORM_DURATION, .hint = OWN_PACE},
     {"failure_action", .hint = "a failing update waits for `mesos app rollback`",
-     .harmless = "pause"},
+     .harmless = "pause rollback"},
     {"max_failure_ratio", .form = FORM_NUMBER, .hint = "an update waits for all replicas"},
     {"monitor", .form = FORM_DURATION},
     {"order", .words = "start-first stop-first"},

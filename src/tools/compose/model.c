@@ -5,27 +5,64 @@
 
 #include "compose/reader.h"
 
-// ---- profiles ----
+// ---- profiles and named services ----
 
-static bool is_profile_active(struct compose *c, const char *name)
+// To name a service turns its profiles on.
+static bool is_profile_active(struct compose *c, const struct json_tree *all, const char *name)
 {
+    JSON_TREE_FOREACH (c->stack->named, named)
+        JSON_TREE_FOREACH (json_tree_get(json_tree_get(all, named->text), "profiles"), one)
+            if (strcmp(one->text, name) == 0)
+                return true;
     for (const char *const *one = c->input->profiles; one != NULL && *one != NULL; one++)
         if (strcmp(*one, name) == 0)
             return true;
-    AUTO_FREE char *listed = mem_strdup(map_get(&c->variables, "COMPOSE_PROFILES"));
+    // Without any, the profile "" is on.
+    const char *variable = map_get(&c->variables, "COMPOSE_PROFILES");
+    AUTO_FREE char *listed = mem_strdup(variable != NULL ? variable : "");
     for (char *rest = listed; rest != NULL && c->input->profiles == NULL;)
         if (strcmp(text_trim(strsep(&rest, ",")), name) == 0)
             return true;
     return false;
 }
 
-static bool is_enabled(struct compose *c, const struct json_tree *service)
+static bool is_enabled(struct compose *c, const struct json_tree *all,
+                       const struct json_tree *service)
 {
     const struct json_tree *profiles = json_tree_get(service, "profiles");
     JSON_TREE_FOREACH (profiles, one)
-        if (is_profile_active(c, one->text))
+        if (is_profile_active(c, all, one->text))
             return true;
-    return profiles->count == 0 || is_profile_active(c, "*");
+    return profiles->count == 0 || is_profile_active(c, all, "*");
+}
+
+// Adds a service, and all that it depends on, to the set `needed`.
+static void need_service(struct compose *c, const char *name, struct map *needed)
+{
+    struct json_tree *service = json_tree_find(c->enabled, name);
+    if (service != NULL && map_put(needed, name, service) == NULL)
+        JSON_TREE_FOREACH (json_tree_get(service, "depends_on"), one)
+            need_service(c, one->key, needed);
+}
+
+// Returns copies of the services that the command is about, and notes the others as inactive.
+static struct json_tree *select_services(struct compose *c, const struct json_tree *all)
+{
+    struct json_tree *services = compose_new(c, all, JSON_TREE_OBJECT, NULL);
+    struct map needed = MAP_INIT;
+    JSON_TREE_FOREACH (c->stack->named, name) {
+        if (!json_tree_has(all, name->text))
+            MISTAKE(c, all, "there is no service '%s', which the command names", name->text);
+        need_service(c, name->text, &needed);
+    }
+    JSON_TREE_FOREACH (all, one)
+        if (c->stack->named->count > 0 ? map_has(&needed, one->key)
+                                       : json_tree_has(c->enabled, one->key))
+            compose_set(services, one->key, compose_copy(c, json_tree_get(c->enabled, one->key)));
+        else
+            json_tree_add(c->stack->inactive, json_tree_new(c->arena, JSON_TREE_TEXT, one->key));
+    map_free(&needed);
+    return services;
 }
 
 // ---- one service ----
@@ -212,25 +249,25 @@ static void resolve_resources(struct compose *c, const struct json_tree *service
 void compose_resolve(struct compose *c)
 {
     struct json_tree *all = compose_member(c, c->model, "services", JSON_TREE_OBJECT);
-    struct json_tree *services = compose_new(c, all, JSON_TREE_OBJECT, NULL);
-    for (struct json_tree *service; (service = compose_shift(all)) != NULL;)
-        if (is_enabled(c, service))
-            compose_set(services, service->key, service);
-        else
-            json_tree_add(c->stack->inactive,
-                          json_tree_new(c->arena, JSON_TREE_TEXT, service->key));
-    compose_set(c->model, "services", services);
-    if (services->count == 0)
-        REFUSE(c, services, "there is no service. If all have profiles, choose some by --profile");
-    JSON_TREE_FOREACH (services, service) {
-        resolve_environment(c, service);
+    for (const char *const *one = c->input->services; one != NULL && *one != NULL; one++)
+        json_tree_add(c->stack->named, json_tree_new(c->arena, JSON_TREE_TEXT, *one));
+    c->enabled = compose_new(c, all, JSON_TREE_OBJECT, NULL);
+    JSON_TREE_FOREACH (all, service)
+        if (is_enabled(c, all, service))
+            compose_set(c->enabled, service->key, compose_copy(c, service));
+    JSON_TREE_FOREACH (c->enabled, service)
         add_implied(c, service);
-    }
     struct map open = MAP_INIT;
-    JSON_TREE_FOREACH (services, service)
-        check_dependencies(c, services, service, &open);
+    JSON_TREE_FOREACH (c->enabled, service)
+        check_dependencies(c, c->enabled, service, &open);
     map_free(&open);
-    check_container_names(c, services);
+    check_container_names(c, c->enabled);
+    struct json_tree *services = select_services(c, all);
+    compose_set(c->model, "services", services);
+    if (services->count == 0 && c->stack->named->count == 0)
+        REFUSE(c, services, "there is no service. If all have profiles, choose some by --profile");
+    JSON_TREE_FOREACH (services, service)
+        resolve_environment(c, service);
     resolve_resources(c, services, "networks");
     resolve_resources(c, services, "volumes");
     resolve_resources(c, services, "secrets");

@@ -28,6 +28,9 @@ struct compose {
     const struct compose_input *input;
     struct compose_stack *stack;
     struct json_tree *model;
+    // All services whose profiles are on. The model has only the named ones, but an app must be the
+    // same whichever are named.
+    struct json_tree *enabled;
     const char *directory; // of the first Compose file
     const char *base;      // for the relative paths of the file that is being read
     struct map variables;  // name -> value
@@ -93,7 +96,7 @@ void compose_inherit_values(struct compose *c, const struct json_tree *service);
 
 // ---- model.c ----
 
-// Applies the profiles, reads each `env_file`, adds what is implied, and checks all references.
+// Selects the services, reads each `env_file`, adds what is implied, and checks all references.
 void compose_resolve(struct compose *c);
 
 // ---- apps.c ----

@@ -145,6 +145,9 @@ struct json_tree *compose_expand_pairs(struct compose *c, struct json_tree *valu
                 c, item,
                 "an item of '%s' must be a text. Remove the dashes, or quote a text that has ': '",
                 value->key);
+        else if (text_is_equal(value->key, "environment") &&
+                 (text_ends_with(name, " ") || text_ends_with(name, "\t")))
+            MISTAKE(c, item, "the name '%.100s' ends with a space. Write NAME=value", name);
         else if (map->count <= ENTRIES_MAX && item->text[0] != '\0')
             compose_set(map, name,
                         compose_new(c, item, rest != NULL ? JSON_TREE_TEXT : JSON_TREE_NULL, rest));

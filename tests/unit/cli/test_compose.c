@@ -201,6 +201,60 @@ static void test_extends_and_profiles(void **state)
     expect(app("tool"), "container.user", "'b'");
 }
 
+static void test_the_empty_profile_is_on_without_others(void **state)
+{
+    (void)state;
+    const char *text = WEB " tool: {image: tool, profiles: ['', debug]}\n";
+    load(text);
+    assert_non_null(app("tool"));
+    input.profiles = LIST("other");
+    load(text);
+    assert_null(app("tool"));
+}
+
+static const char *join(const struct json_tree *list)
+{
+    const char *all = "";
+    JSON_TREE_FOREACH (list, one)
+        all = arena_printf(arena, "%s%s ", all, one->text);
+    return all;
+}
+
+static void test_named_services_get_the_apps_of_a_whole_deploy(void **state)
+{
+    (void)state;
+    const char *text = WEB "  depends_on: {step: {condition: service_completed_successfully}}\n"
+                           "  links: ['db:sql']\n  secrets: [key]\n"
+                           "  deploy: {update_config: {failure_action: rollback}}\n"
+                           " step: {image: step, build: ., depends_on: [db]}\n db: {image: db}\n"
+                           " tool: {image: tool, profiles: [debug]}\n"
+                           "secrets: {key: {external: true}}\n";
+    load(text);
+    const struct json_tree *step = app("step"), *db = app("db");
+    assert_true(stack->rolls_back);
+    assert_string_equal(join(stack->built), "step ");
+    input.services = LIST("step");
+    load(text);
+    assert_true(json_tree_is_equal(app("step"), step) && json_tree_is_equal(app("db"), db));
+    assert_string_equal(join(stack->named), "step ");
+    assert_string_equal(join(stack->inactive), "web tool ");
+    assert_true(!stack->rolls_back && stack->secrets == NULL);
+    input.services = LIST("tool");
+    load(text);
+    assert_string_equal(join(stack->inactive), "web step db ");
+    input.services = LIST("wbe");
+    load(text);
+    assert_string_equal(findings(),
+                        "M compose.yaml:1 there is no service 'wbe', which the command names\n");
+}
+
+static void test_a_name_ends_with_no_space(void **state)
+{
+    (void)state;
+    load(WEB "  environment: ['A = 1']\n");
+    expect_finding("M compose.yaml:4 the name 'A ' ends with a space");
+}
+
 static void test_include(void **state)
 {
     (void)state;
@@ -542,6 +596,9 @@ int main(void)
         TEST(test_another_env_file_leaves_that_of_a_service),
         TEST(test_overrides),
         TEST(test_extends_and_profiles),
+        TEST(test_the_empty_profile_is_on_without_others),
+        TEST(test_named_services_get_the_apps_of_a_whole_deploy),
+        TEST(test_a_name_ends_with_no_space),
         TEST(test_include),
         TEST(test_values_are_dockers),
         TEST(test_ambiguous_files_are_mistakes),
