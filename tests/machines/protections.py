@@ -79,5 +79,12 @@ class Probes:
         output = self.login.check(f"mesos app logs {stack}/migrate; mesos app delete {stack} --yes", "ann")
         return {"rollback_skips_steps": "schema 1" not in output}
 
+    def try_defaults(self):
+        """These take a full cluster, a failure or a firewall to show, which other tests have. So this reads what the daemons run with."""
+        service = json.loads(self.login.check("curl -sfL localhost:8079/config"))
+        agent = json.loads(self.login.check("mesos flags --agent=m4 -o json"))
+        wanted = {"headroom": "0.2", "app_log_size": "10MB", "election_timeout": "2secs", "launch_ports": "56000-60999"}
+        return {name: service.get(name) == value for name, value in wanted.items()} | {"probe_network": agent["probe_network"] == "true"}
+
     def try_all(self):
-        return self.try_definitions() | self.try_a_job() | self.try_a_failing_site() | self.try_a_rollback()
+        return self.try_defaults() | self.try_definitions() | self.try_a_job() | self.try_a_failing_site() | self.try_a_rollback()
