@@ -8,7 +8,7 @@
 
 #include "base/check.h"
 #include "base/mem.h"
-#include "marathon/cron/cron.h"
+#include "marathon/definition/cron.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

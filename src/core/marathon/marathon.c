@@ -22,6 +22,7 @@
 #include "marathon/batch/jobs/runs.h"
 #include "marathon/batch/queue/order.h"
 #include "marathon/cron/jobs.h"
+#include "marathon/definition/zone.h"
 #include "marathon/ingress/ingress.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/health.h"
@@ -110,6 +111,7 @@ struct marathon *marathon_new(const struct marathon_options *options,
     CHECK(owner_limits_parse(options->owner_limits, limits, NULL) == 0);
     m->limits = limits;
     m->rules = (struct definition_rules){
+        .zones = &m->zones,
         .role = m->options.role,
         .default_network = m->options.default_network,
         .prefers_oci = options->prefers_oci,
@@ -160,6 +162,9 @@ struct marathon *marathon_free(struct marathon *m)
     apps_free(m);
     runs_free(m);
     jobs_free(m);
+    MAP_FOREACH (&m->zones, entry)
+        mem_free(entry->value);
+    map_free(&m->zones);
     headroom_free(m);
     order_free(m);
     instances_free(m);
@@ -207,6 +212,21 @@ int marathon_recover(struct marathon *m, const struct marathon_item *items, size
     restore_resume(m);
     deployments_resume(m);
     return 0;
+}
+
+int marathon_add_zone(struct marathon *m, const char *name, const void *bytes, size_t size,
+                      struct error *err)
+{
+    // The zone points into the file's bytes, which follow it in the same allocation.
+    struct zone *zone = mem_alloc(sizeof(*zone) + size), found;
+    memcpy(zone + 1, bytes, size);
+    int r = zone_read(zone + 1, size, &found, err);
+    if (r == 0) {
+        *zone = found;
+        zone = map_put(&m->zones, name, zone);
+    }
+    mem_free(zone);
+    return r;
 }
 
 int marathon_begin_names(struct marathon *m, const char *domain, const char *framework,

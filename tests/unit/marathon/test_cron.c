@@ -12,7 +12,7 @@
 
 #include "base/fd.h"
 #include "base/mem.h"
-#include "marathon/cron/cron.h"
+#include "marathon/definition/cron.h"
 #include "zone_file.h"
 
 #define BERLIN "CET-1CEST,M3.5.0,M10.5.0/3"

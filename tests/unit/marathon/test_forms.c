@@ -3,7 +3,7 @@
 // Definitions as people have them: exports of earlier Marathons, relative ids, and what is accepted
 // with a warning.
 
-#include "marathon/cron/zone.h"
+#include "marathon/definition/zone.h"
 #include "world.h"
 
 #include <string.h>

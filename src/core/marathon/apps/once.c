@@ -9,6 +9,11 @@ bool app_runs_once(const struct app *app)
     return app->current.definition->run_once != NULL;
 }
 
+bool app_is_scheduled(const struct app *app)
+{
+    return app->current.definition->schedule != NULL;
+}
+
 enum once_state once_state(const struct app *app)
 {
     const struct once *once = &deployed(app)->once;

@@ -21,6 +21,7 @@ struct once {
 };
 
 bool app_runs_once(const struct app *app);
+bool app_is_scheduled(const struct app *app); // it has a `schedule`, and so no standing instance
 enum once_state once_state(const struct app *app); // ONCE_PENDING for other apps
 void once_settle(struct app *app);
 // Records the end of a task. Returns whether its instance is no longer needed.

@@ -76,9 +76,6 @@ void jobs_free(struct marathon *m)
         job_free(entry->value);
     map_free(&m->jobs->by_id);
     map_free(&m->jobs->apps);
-    MAP_FOREACH (&m->jobs->zones, entry)
-        mem_free(entry->value);
-    map_free(&m->jobs->zones);
 }
 
 void job_remove(struct job *job)
@@ -96,21 +93,6 @@ void job_remove(struct job *job)
         next = at->next;
         job_run_stop(LIST_ENTRY(at, struct job_run, in_job), "the job was removed");
     }
-}
-
-int marathon_add_zone(struct marathon *m, const char *name, const void *bytes, size_t size,
-                      struct error *err)
-{
-    // The zone points into the file's bytes, which follow it in the same allocation.
-    struct zone *zone = mem_alloc(sizeof(*zone) + size), found;
-    memcpy(zone + 1, bytes, size);
-    int r = zone_read(zone + 1, size, &found, err);
-    if (r == 0) {
-        *zone = found;
-        zone = map_put(&m->jobs->zones, name, zone);
-    }
-    mem_free(zone);
-    return r;
 }
 
 // ---- whose it is ----

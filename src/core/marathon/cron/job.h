@@ -10,7 +10,7 @@
 
 #pragma once
 
-#include "marathon/cron/cron.h"
+#include "marathon/definition/cron.h"
 #include "marathon/instances/instance.h"
 
 enum { JOB_ID_SIZE_MAX = 150 }; // a task id contains it
@@ -90,7 +90,6 @@ struct job_run {
 struct jobs {
     struct map by_id; // struct job
     struct map apps;  // id -> struct app, of the runs that are active
-    struct map zones; // name -> struct zone
     int64_t due_at;   // monotonic: when a job's timer last fired
     size_t due_count; // how many fired at that moment
 };

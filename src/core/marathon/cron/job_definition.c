@@ -85,7 +85,7 @@ static void check_schedules(struct marathon *m, struct problems *p, Marathon__Jo
     WIRE_FOREACH (job, schedules, one) {
         const char *zone = one->timezone, *text = one->cron;
         const struct zone *found;
-        if (!zone_find(&m->jobs->zones, zone, &found))
+        if (!zone_find(&m->zones, zone, &found))
             problem_add_member(p, PLACE_ITEM(NULL, "schedules", one_index), "timezone",
                                "no time zone is called '%s'; names are like Europe/London", zone);
         if (text_starts_with(text, "R") && strstr(text, "//") != NULL) { // an empty start means now
@@ -134,7 +134,7 @@ void schedule_read(const struct marathon *m, const Marathon__Job *definition,
     s.is_enabled = from->enabled;
     s.is_alone = strcmp(from->concurrency_policy, "FORBID") == 0;
     // With an unknown time zone the job does not run, rather than run at the wrong time.
-    s.is_there = s.is_there && zone_find(&m->jobs->zones, from->timezone, &s.zone);
+    s.is_there = s.is_there && zone_find(&m->zones, from->timezone, &s.zone);
     s.deadline_ms = from->starting_deadline_seconds * 1000;
     *ret_schedule = s;
 }

@@ -18,6 +18,7 @@ struct definition_rules {
     bool has_gpus;               // the framework is offered GPUs
     bool has_stored_secrets;     // the cluster is a secure one
     const struct map *enforcing; // top-level groups with `enforceRole`, such as "/dev"
+    const struct map *zones;     // name -> struct zone; NULL: any name passes
     const char *kept_role;       // that the app or pod has now; NULL: it is new
     bool has_volumes;            // they are reserved for `kept_role`, which is then the default
 };

@@ -279,5 +279,5 @@ void definition_check(struct problems *p, const struct definition_rules *rules, 
     volumes_check(p, app, at);
     check_dependencies(p, app, at);
     check_single(p, app, at);
-    rollout_check(p, app, at);
+    rollout_check(p, rules, app, at);
 }

@@ -4,6 +4,7 @@
 
 #include <math.h>
 
+#include "marathon/definition/cron.h"
 #include "marathon/definition/id.h"
 #include "marathon/definition/volume.h"
 
@@ -56,7 +57,30 @@ static void check_run_once(struct problems *p, const Marathon__App *app, const s
                            "'persistent' volumes");
 }
 
-void rollout_check(struct problems *p, Marathon__App *app, const struct place *at)
+static void check_schedule(struct problems *p, const struct map *zones, const Marathon__App *app,
+                           const struct place *at)
+{
+    const struct zone *zone;
+    struct cron cron;
+    struct error err;
+    if (cron_read(app->schedule->cron, &cron, &err) < 0)
+        problem_add_member(p, at, "schedule/cron", "%s", err.text);
+    if (zones != NULL && !zone_find(zones, app->schedule->timezone, &zone))
+        problem_add_member(p, at, "schedule/timezone",
+                           "no time zone is called '%s'; names are like Europe/London",
+                           app->schedule->timezone);
+    if (app->instances > 1)
+        problem_add_member(p, at, "instances", "must be 1 with 'schedule', or 0 to suspend it");
+    if (app->run_once != NULL || app->restart_policy != NULL || rollout_is_daemon(app) ||
+        app->autoscale != NULL || rollout_count(app) > 0 || volumes_have_persistent(app) ||
+        app->n_ingress > 0)
+        problem_add_member(p, at, "schedule",
+                           "is not for an app with 'runOnce', 'restartPolicy', 'scheduler', "
+                           "'autoscale', 'ingress', upgrade steps or 'persistent' volumes");
+}
+
+void rollout_check(struct problems *p, const struct definition_rules *rules, Marathon__App *app,
+                   const struct place *at)
 {
     WIRE_FOREACH (app->upgrade_strategy, steps, step) {
         const struct place *item = PLACE_ITEM(at, "upgradeStrategy/steps", step_index);
@@ -75,6 +99,8 @@ void rollout_check(struct problems *p, Marathon__App *app, const struct place *a
                            "must be less than timeoutSeconds");
     if (app->run_once != NULL)
         check_run_once(p, app, at);
+    if (app->schedule != NULL)
+        check_schedule(p, rules->zones, app, at);
     if (app->restart_policy != NULL && (app->run_once != NULL || rollout_is_daemon(app) ||
                                         app->autoscale != NULL || volumes_have_persistent(app)))
         problem_add_member(p, at, "restartPolicy",

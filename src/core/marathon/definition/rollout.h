@@ -13,7 +13,8 @@
 #include "marathon/definition/definition.h"
 
 // Checks these fields, and makes `autoscale.app` an absolute id.
-void rollout_check(struct problems *p, Marathon__App *app, const struct place *at);
+void rollout_check(struct problems *p, const struct definition_rules *rules, Marathon__App *app,
+                   const struct place *at);
 
 bool rollout_is_sticky(const Marathon__App *app);
 bool rollout_is_daemon(const Marathon__App *app);

@@ -21,6 +21,7 @@ struct marathon {
     struct arena *arena; // of the options and the parts
     struct marathon_options options;
     struct definition_rules rules;
+    struct map zones;                  // name -> struct zone
     const struct owner_limits *limits; // the parsed option
     struct prng prng;
     struct instant now;

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "marathon/cron/cron.h"
+#include "marathon/definition/cron.h"
 
 enum { PART_MAX = 1000000000, MONTHS_MAX = 1200, DAYS_MAX = 36600, YEAR_MAX = 9999 };
 

@@ -8,7 +8,7 @@
 
 #pragma once
 
-#include "marathon/cron/zone.h"
+#include "marathon/definition/zone.h"
 
 struct cron {
     uint64_t minutes; // a bit for each

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "marathon/cron/zone.h"
+#include "marathon/definition/zone.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "marathon/cron/cron.h"
+#include "marathon/definition/cron.h"
 
 #include <errno.h>
 #include <string.h>
