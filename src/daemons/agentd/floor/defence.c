@@ -88,11 +88,10 @@ struct round {
 struct agent_defence {
     struct agent_daemon *daemon;
     struct round *running;
-    struct closed_watch *watch;          // NULL while a round has it
-    int ballast_fd;                      // -1: there is none, or the round has it
-    int64_t ballast_size;                // of the last one that was ordered
-    bool has_given_ballast;              // and no new one is ordered yet
-    bool has_ordered_ballast;            // in the last round, which may have failed to make it
+    struct closed_watch *watch; // NULL while a round has it
+    int ballast_fd;             // -1: there is none, or the round has it
+    int64_t given_size;         // of a ballast that was given up, until there is room for another
+    bool has_ordered_ballast;   // in the last round, which may have failed to make it
     struct measurement *last, *baseline; // they may be the same
     bool is_due;                         // whatever the next look shows
     int64_t pause_until, repeat_at;      // monotonic
@@ -174,9 +173,10 @@ static void note_level(struct agent_defence *f, const struct floor_level *level,
                        enum floor_unit unit)
 {
     f->lack[unit] = (unit == FLOOR_FILES ? level->reserve : 0) - level->headroom;
+    int64_t given = unit == FLOOR_BYTES ? f->given_size : 0;
     MAP_FOREACH (&f->stops, entry) {
         struct stop *stop = entry->value;
-        if (stop->unit == unit && (level->headroom >= 0 || level->free >= stop->needed_free))
+        if (stop->unit == unit && (level->headroom >= given || level->free >= stop->needed_free))
             stop->needed_free = 0;
     }
 }
@@ -214,6 +214,15 @@ static bool may_be_stopped(const struct executor_files *e, const struct floor_le
     return !e->has_results || (level->is_exhausted && e->growth[unit] >= level->reserve);
 }
 
+static struct floor_level leave_ballast_out(const struct agent_defence *f, struct floor_level level,
+                                            enum floor_unit unit)
+{
+    int64_t given = unit == FLOOR_BYTES ? f->given_size : 0;
+    level.free = MAX(level.free - given, 0);
+    level.headroom -= given;
+    return level;
+}
+
 // Returns whether it has stopped a task.
 static bool stop_fillers(struct agent_defence *f, const struct measurement *m, enum floor_unit unit,
                          struct instant now)
@@ -234,9 +243,7 @@ static bool stop_fillers(struct agent_defence *f, const struct measurement *m, e
                 e->growth[unit], e->excess[unit],
                 2 * e->volume_growth[unit] > e->growth[unit] || e->is_in_doubt, entry->value};
     }
-    struct floor_level judged = level;
-    if (unit == FLOOR_BYTES && f->has_given_ballast)
-        judged.free = MAX(level.free - f->ballast_size, 0);
+    const struct floor_level judged = leave_ballast_out(f, level, unit);
     count = floor_choose(&judged, m->growth[unit], writers, count);
     for (size_t i = 0; i < count; i++)
         stop_task(f, writers[i].task, unit, &level, now);
@@ -260,6 +267,7 @@ static void judge_ended_jobs(struct agent_defence *f, const struct measurement *
                              struct instant now)
 {
     const struct floor_level *level = &m->levels[FLOOR_BYTES];
+    const struct floor_level judged = leave_ballast_out(f, *level, FLOOR_BYTES);
     if (!m->is_near_floor || m->growth[FLOOR_BYTES] <= -level->step) {
         forget_left(f);
         return;
@@ -275,7 +283,7 @@ static void judge_ended_jobs(struct agent_defence *f, const struct measurement *
         *left += e.before.closed[FLOOR_BYTES];
         if (map_put(&counted, e.user, f) == NULL)
             *left += MIN(e.left_by_user, MAX(m->growth[FLOOR_BYTES], 0));
-        if (level->headroom >= 0 || *left < floor_find_allowance(level) ||
+        if (judged.headroom >= 0 || *left < floor_find_allowance(&judged) ||
             (e.left_by_user == 0 && e.before.closed[FLOOR_BYTES] == 0))
             continue;
         if (e.left_by_user == 0) // only the baseline knows where its files are
@@ -460,10 +468,6 @@ static void start_round(struct agent_defence *f, const struct results_order *res
                             .ballast_fd = TAKE_FD(f->ballast_fd),
                             .ballast_size = ballast_size};
     f->has_ordered_ballast = ballast_size > 0;
-    if (ballast_size > 0 || round->ballast_fd >= 0)
-        f->has_given_ballast = ballast_size == 0;
-    if (ballast_size > 0)
-        f->ballast_size = ballast_size;
     memcpy(round->lack, f->lack, sizeof(f->lack));
     struct arena *arena = round->measurement->arena;
     if (results->wanted > 0) {
@@ -530,11 +534,15 @@ int64_t agent_defence_look(struct agent_defence *f, const struct statvfs *fs)
     const struct floor_level bytes = floor_level_of(&room, FLOOR_BYTES, promised, was_full);
     bool has_ballast = f->ballast_fd >= 0, is_quiet = !is_due;
     bool wants_ballast = sizes > 0 && (has_ballast || bytes.free >= BALLAST_ROOM * bytes.reserve);
-    if (is_quiet && has_ballast && bytes.is_exhausted)
+    if (bytes.free >= BALLAST_ROOM * bytes.reserve)
+        f->given_size = 0;
+    if (is_quiet && has_ballast && bytes.is_exhausted) {
+        f->given_size = MIN(bytes.reserve, BALLAST_MAX);
         start_round(f, &(struct results_order){0}, 0);
-    else if (is_due || results.wanted > 0 || (wants_ballast && !f->has_ordered_ballast))
+    } else if (is_due || results.wanted > 0 || (wants_ballast && !f->has_ordered_ballast)) {
         start_round(f, is_quiet ? &results : &(struct results_order){0},
                     wants_ballast ? MIN(bytes.reserve, BALLAST_MAX) : 0);
+    }
     return delay;
 }
 
