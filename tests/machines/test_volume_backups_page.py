@@ -76,9 +76,8 @@ def test_all_machines_are_lost(lab, tmp_path):
     r1.write("/home/ann/nas_key", private_key)
     r1.check("cd /home/ann; chown ann password nas_key; chmod 600 password nas_key")
     r1.check("rm /etc/ssh/ssh_config.d/lab.conf")  # it accepts any host key
-    assert len(reader.steps[-2].commands.replace("\\\n", "").splitlines()) == 6
+    assert len(reader.steps[-2].commands.replace("\\\n", "").splitlines()) == 7
     reader.follow("After the loss of all machines")
-    r1.check("mesos user confirm --yes")
     assert ask(r1, DIGEST) == rows
 
     # The status names the volume that no app mounts. Its node was a master.

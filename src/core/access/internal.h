@@ -71,7 +71,7 @@ int access_check_new_key(const struct access *a, const char *key, struct error *
 // of accounts, projects, machines, groups or secrets. The message's `base` need not be set.
 void access_note_grant(struct access *a, enum access_table table, const char *name,
                        Meseta__Access__Grant grant);
-bool access_has_grant(const struct access *a, const char *account);
+bool access_has_grant(const struct access *a, const char *kind, const char *name);
 // These list a change in the roster.
 void access_note_group(struct access *a, const char *name, const char *role);
 void access_note_secret(struct access *a, const char *owner, const char *name, bool is_deleted);

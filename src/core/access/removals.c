@@ -64,9 +64,9 @@ void access_note_grant(struct access *a, enum access_table table, const char *na
     access_put(a, ACCESS_GRANTS, key, &next.base);
 }
 
-bool access_has_grant(const struct access *a, const char *account)
+bool access_has_grant(const struct access *a, const char *kind, const char *name)
 {
-    AUTO_FREE char *key = mem_printf("accounts/%s", account); // a reader must not fill the scratch
+    AUTO_FREE char *key = mem_printf("%s/%s", kind, name); // a reader must not fill the scratch
     return access_get(a, ACCESS_GRANTS, key) != NULL;
 }
 

@@ -456,6 +456,7 @@ static void follow_roster(struct marathon *m)
         return;
     m->roster_version = roster_message(m->options.roster)->version;
     runs_review_owners(m);
+    jobs_start_held(m);
     queue_want_offers(m);
 }
 

@@ -148,6 +148,7 @@ def test_restored_work_waits_for_the_admin_and_late_removals_are_named(secure):
         secret = {"env": {"KEY": {"secret": "leaked"}}}
         image, bridge = {"runtime": "oci", "docker": {"image": "127.0.0.1:1/none"}}, [{"mode": "container/bridge"}]
         for who, app in (("ann", {"id": "/anns", **secret}), ("bob", {"id": "/bobs"}), ("admin", {"id": "/admins"}),
+                         ("admin", {"id": "/for-ann", "user": "ann"}),
                          ("ann", {"id": "/shop/web", "user": "project:shop", "container": image, "networks": bridge})):
             body = {"cmd": "sleep 1000", "cpus": 0.1, "mem": 32, **app}
             wait_for(lambda who=who, body=body: secure.request(who, "POST", "/v2/apps", body, to=secure.service).status == 201, 30, app["id"])
@@ -168,7 +169,7 @@ def test_restored_work_waits_for_the_admin_and_late_removals_are_named(secure):
     service = story.r1.launch_service(work_dir=story.r1.service_dir)
     wait_for(service.serves, 30, "the service")
     story.r1.start_agent()
-    wait_for(lambda: list_named("app_held") == {"/anns", "/bobs", "/shop/web"} and list_running(), 60, "the held apps")
+    wait_for(lambda: list_named("app_held") == {"/anns", "/bobs", "/for-ann", "/shop/web"} and list_running(), 60, "the held apps")
     assert list_running() == {"/admins"}
     story.confirm()
     wait_for(lambda: list_running() >= {"/admins", "/anns", "/bobs"}, 30, "the members' apps")

@@ -224,9 +224,9 @@ void former_note_final_exit(const struct instance *i)
 static bool is_barred(struct app *app)
 {
     const Marathon__App *definition = steps_former_version(app)->definition;
-    return app->marathon->options.roster != NULL && !app_is_held(app) &&
-           account_is_barred(app->marathon, definition_maker(definition),
-                             definition_user(definition));
+    const char *maker = definition_maker(definition), *user = definition_user(definition);
+    return account_is_barred(app->marathon, maker, user) &&
+           !(app_is_held(app) && account_is_held(app->marathon, maker, user));
 }
 
 void former_settle(struct app *app)

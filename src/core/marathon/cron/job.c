@@ -183,10 +183,11 @@ void job_forget_misses(struct job *job)
     marathon_keep(job->marathon, &stored_job, job->id);
 }
 
-// Whether its starts wait, because a run may be on a node that has been away since a restore.
+// Whether its starts wait after a restore: for an admin, or for a node that may have a run.
 static bool is_held(const struct job *job)
 {
-    return job_is_alone(job) && inherit_awaits_nodes(job->marathon);
+    return account_is_held(job->marathon, job_maker(job), job_user(job)) ||
+           (job_is_alone(job) && inherit_awaits_nodes(job->marathon));
 }
 
 static void on_due(struct timer *timer, struct instant instant)

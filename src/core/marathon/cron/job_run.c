@@ -464,7 +464,9 @@ static void on_limit(struct timer *timer, struct instant now)
         job_run_set_timer(run);
     } else if (run->failures == 0) {
         job_note_miss(run->job, run->created_at,
-                      app_tell_limit(run->app) != NULL ? JOB_MISS_LIMIT : JOB_MISS_NO_ROOM);
+                      app_is_held(run->app)              ? JOB_MISS_NO_LEADER
+                      : app_tell_limit(run->app) != NULL ? JOB_MISS_LIMIT
+                                                         : JOB_MISS_NO_ROOM);
         job_run_stop(run, "it could not be started in time");
     } else {
         job_run_stop(run, "it failed, and could not be started again in time");

@@ -141,11 +141,14 @@ static bool has_lost_right(const struct marathon *m, const char *principal, cons
 bool account_is_held(const struct marathon *m, const char *principal, const char *user)
 {
     const struct roster *roster = m->options.roster;
-    if (roster == NULL || !roster_message(roster)->holds_projects ||
-        has_lost_right(m, principal, user))
+    if (roster == NULL)
         return false;
-    return owner_is_project(user) ||
-           (principal != NULL && WIRE_GET(roster_find_account(roster, principal), is_held));
+    const Meseta__Roster__Roster__Project *project = roster_find_project(roster, user);
+    const Meseta__Roster__Roster__Account *member = roster_find_member_by_user(roster, user);
+    const Meseta__Roster__Roster__Account *maker =
+        principal != NULL ? roster_find_account(roster, principal) : NULL;
+    bool is_held = project != NULL ? project->is_held : WIRE_GET(member, is_held);
+    return (is_held || WIRE_GET(maker, is_held)) && !has_lost_right(m, principal, user);
 }
 
 bool account_is_barred(const struct marathon *m, const char *principal, const char *user)

@@ -385,7 +385,8 @@ static int run_user_confirm(struct cli *cli, struct error *err)
         (r = cli_access_ask(cli, "POST", "/meseta/settings", &wish.base, &json, err)) != 0)
         return r;
     cli_access_await_roster(cli);
-    cli_done(cli, "name", names.size > 0 ? names.data : "", "confirmed", "They can log in again.");
+    cli_done(cli, "name", names.size > 0 ? names.data : "", "confirmed",
+             "They can log in again, and their work starts.");
     return 0;
 }
 

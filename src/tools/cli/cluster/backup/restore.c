@@ -477,8 +477,8 @@ static void tell_hold(const struct restore *a)
 {
     if (list_users(a) == NULL)
         return;
-    cli_say(a->cli, "The users above cannot log in yet. Remove the users, nodes and secrets that "
-                    "have gone since the backup, and run: sudo mesos user confirm");
+    cli_say(a->cli, "The users above cannot log in or start work yet. Remove the users, nodes and "
+                    "secrets that have gone since the backup, and run: sudo mesos user confirm");
     cli_say(a->cli, "Laptops must log in again.");
 }
 
