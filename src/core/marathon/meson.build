@@ -65,6 +65,7 @@ marathon_sources = files(
   'apps/rest_rights.c',
   'apps/rest_rollout.c',
   'apps/rest_tasks.c',
+  'apps/schedule.c',
   'apps/service_changes.c',
   'apps/settle.c',
   'apps/show.c',

@@ -269,6 +269,13 @@
     K(STEP_FAILED, "step_failed", WARNING, "app", \
       "The one-time step {0} has failed, so its deployment has stopped there.", \
       "Fix the cause and deploy again, or roll back.", "mesos app logs {0}") \
+    K(CRON_FAILING, "cron_failing", WARNING, "app", \
+      "The scheduled app {0} has failed {1} times in a row.", \
+      "Fix the cause. Its next success ends this; `mesos app run` starts it at once.", \
+      "mesos app logs {0}") \
+    K(CRON_LATE, "cron_late", WARNING, "app", \
+      "The scheduled app {0} does not start on time, since {1}.", \
+      "Remove that cause. One run then makes up for the missed times.", "mesos app info {0}") \
     K(APP_EXITED, "app_exited", WARNING, "app", \
       "An instance of {0} has failed, and its restart policy starts no other.", \
       "Fix the cause, and deploy or restart the app.", "mesos app info {0}") \

@@ -238,6 +238,12 @@ static const struct compose_key route_keys[] = {
     {0},
 };
 
+static const struct compose_key cron_keys[] = {
+    {"cron", STRING, .is_required = true},
+    {"timezone", STRING},
+    {0},
+};
+
 // ---- a service ----
 
 static const struct compose_key service_keys[] = {
@@ -284,6 +290,7 @@ static const struct compose_key service_keys[] = {
     {"volumes", LIST_OF(mount_keys), .expand = compose_expand_volumes, .identity = "target"},
     {"working_dir", STRING},
     {"x-backup", .form = FORM_ANY}, // other tools have this key too
+    {"x-cron", STRING, .keys = cron_keys},
     {"x-ingress", LIST_OF(route_keys), .expand = compose_expand_routes, .is_sequence = true},
     {"x-once", .form = FORM_BOOL},
     {"x-secrets", PAIRS},

@@ -30,6 +30,11 @@ const char *cli_app_state(const struct json_tree *app)
     double instances = json_tree_number(app, "instances");
     if (json_tree_has(app, "runOnceState"))
         return json_tree_number(app, "tasksRunning") > 0 ? "running" : cli_app_once_state(app);
+    const struct json_tree *runs = json_tree_get(app, "scheduleState");
+    if (runs->type == JSON_TREE_OBJECT && instances > 0)
+        return json_tree_has(runs, "activeRun") ? "running"
+               : json_tree_has(runs, "whyLate") ? "waiting"
+                                                : "scheduled";
     const struct json_tree *exits = json_tree_get(app, "exitState");
     if (instances == 0 && exits->count > 0)
         return json_tree_integer(exits, "failed") > 0 ? "failed" : "exited";

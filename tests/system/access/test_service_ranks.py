@@ -110,6 +110,7 @@ def make_routes(task, output):
         ("PUT", "/v2/apps/bobs/web?dryRun=true", {"instances": 2}, OWNER),
         ("PUT", "/v2/groups/bobs?dryRun=true", {"scaleBy": 2}, OWNER),
         ("POST", "/v2/images/bobs/web", None, OWNER),
+        ("POST", "/v2/schedules/bobs/web", None, OWNER),
         ("POST", "/v2/tasks/delete", {"ids": [task["id"], 0]}, OWNER),
         ("DELETE", "/v2/queue/none/delay", None, MEMBERS),
         ("DELETE", "/v2/deployments/none", None, MEMBERS),

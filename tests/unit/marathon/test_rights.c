@@ -71,6 +71,7 @@ static const struct row {
 
     {"GET", "/v2/images/bobs/web", .who = OWNER, NULL, 404},
     {"POST", "/v2/images/bobs/web", .who = OWNER, NULL, 422},
+    {"POST", "/v2/schedules/bobs/web", .who = OWNER, NULL, 409},
 
     {"GET", "/v2/pods", .who = PEOPLE},
     {"POST", "/v2/pods", .who = ADMIN, POD},
@@ -125,6 +126,7 @@ static const struct row {
     {"POST", "/v2/volumes/v/move", .who = MEMBERS, "{'node':'a0'}", 404},
     {"DELETE", "/v2/volumes/v/move", .who = MEMBERS, NULL, 404},
     {"POST", "/v2/volumes/v/use", .who = MEMBERS, NULL, 404},
+    {"POST", "/v2/volumes/v/replace", .who = MEMBERS, NULL, 404},
     {"GET", "/v2/eventSubscriptions", .who = ADMIN},
     {"POST", "/v2/eventSubscriptions?callbackUrl=http://b", .who = ADMIN},
     {"DELETE", "/v2/eventSubscriptions?callbackUrl=http://b", .who = ADMIN},

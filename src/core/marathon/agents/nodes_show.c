@@ -73,7 +73,7 @@ static bool stays(const struct instance *i)
     if (i->is_stopping || !app->owner->has_replicas)
         return false;
     const Marathon__App *definition = app->current.definition;
-    if (definition->run_once != NULL)
+    if (definition->run_once != NULL || definition->schedule != NULL)
         return false;
     return definition->autoscale == NULL ||
            (int64_t)app->instance_count <= (int64_t)definition->autoscale->min_instances;

@@ -195,6 +195,11 @@ const struct route marathon_routes[] = {
                 {"getImageLookup", "GET", "/v2/images/{appId}", "Shows the result of that.",
                  ANSWER(image_lookup), QUERY(image_query)})},
 
+    {"/v2/schedules", "Not in Marathon. The runs of apps with a `schedule`.", FOR_OWNERS,
+     .handler = rest_schedules, .verbs = " ", .section = "apps",
+     OPERATIONS({"runScheduledApp", "POST", "/v2/schedules/{appId}", "Starts a run now.",
+                 STATUS(204), .errors = "409"})},
+
     {"/v2/rests", "Not in Marathon. Agents that are quarantined, because tasks keep failing there.",
      FOR_READERS, .handler = rest_rests, .section = "agents",
      OPERATIONS({"listRests", "GET", "/v2/rests", "Lists the quarantined agents.", ANSWER(rests)},
@@ -262,6 +267,10 @@ const struct route marathon_routes[] = {
           BODY(volume_node, "{\"node\":\"n2\"}"), .errors = "409 422"},
          {"cancelMove", "DELETE", "/v2/volumes/{volume}/move", "Returns to the original.",
           ANSWER(one_volume), .errors = "409"},
+         {"noteImport", "POST", "/v2/volumes/{volume}/replace",
+          "Tells that an import replaces its files. One-time steps that use it run at their next "
+          "deploy.",
+          STATUS(204)},
          {"useCopy", "POST", "/v2/volumes/{volume}/use", "Goes on with the data of that copy.",
           ANSWER(one_volume), .errors = "409"})},
 

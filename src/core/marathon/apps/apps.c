@@ -26,6 +26,7 @@ static void free_deployed(struct app *app)
     autoscale_end(app);
     move_free(app);
     once_clear(&own->once);
+    schedule_clear(&own->timetable);
     mem_free(own->lookup.image);
     mem_free(own->lookup.failure);
     mem_free(own->unknown);
@@ -63,6 +64,7 @@ const struct owner apps_owner = {
     .take_end = deployed_take_end,
     .leave_volumes = deployed_leave_volumes,
     .lose_task = deployed_lose_task,
+    .note_replaced_volume = once_note_replaced_volume,
     .yielder = &autoscale_yielder,
     .note_inherited = deployment_note_inherited,
 };

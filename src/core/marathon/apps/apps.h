@@ -49,6 +49,7 @@ void rest_apps(struct rest_call *c);
 void rest_pods(struct rest_call *c);
 void rest_groups(struct rest_call *c);
 void rest_images(struct rest_call *c);
+void rest_schedules(struct rest_call *c);
 void rest_tasks(struct rest_call *c);
 void rest_queue(struct rest_call *c);
 void rest_deployments(struct rest_call *c);

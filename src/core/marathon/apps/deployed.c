@@ -41,6 +41,7 @@ struct app *deployed_new(struct marathon *m, const char *id)
 
 void deployed_define(struct app *app, const Marathon__App *definition)
 {
+    schedule_follow(app, definition);
     app_define(app, definition);
     if (definition->instances > 0)
         deployed(app)->instances_before_stop = 0;

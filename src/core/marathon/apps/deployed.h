@@ -9,6 +9,7 @@
 #include "marathon/apps/apps.h"
 #include "marathon/apps/exits.h"
 #include "marathon/apps/once.h"
+#include "marathon/apps/schedule.h"
 #include "marathon/apps/watch.h"
 
 struct launch;
@@ -52,6 +53,7 @@ struct deployed {
     char *undone; // what the service has undone or held back since the last change; NULL: nothing
     struct watch watch;
     struct once once;
+    struct timetable timetable;
     struct tag_lookup lookup;
     struct exits exits;
     bool reuses_gpus; // its update has no room for an extra instance (`reuseGpus`)

@@ -9,6 +9,7 @@
 //   "undone"           what the service has undone since
 //   "beforeStop"       while it is stopped: its former number of instances
 //   "once"             with `runOnce`: how its tasks have ended
+//   "schedule"         with `schedule`: when a run is due, and how the last runs have ended
 //   "exits"            with `restartPolicy`: how many of its instances have exited
 
 #include <errno.h>
@@ -51,6 +52,7 @@ char *app_store_whole(const struct app *app)
     if (own->instances_before_stop > 0)
         buf_printf(&whole, ",\"beforeStop\":%lld", (long long)own->instances_before_stop);
     once_store(&own->once, &whole);
+    schedule_store(app, &whole);
     exits_store(app, &whole);
     buf_putc(&whole, '}');
     return buf_take(&whole);
@@ -84,6 +86,7 @@ static int read_app(struct marathon *m, const struct stored_record *record, stru
     own->undone = mem_strdup(doc_filled(json_tree_text(json, "undone")));
     own->instances_before_stop = json_tree_integer(json, "beforeStop");
     once_load(&own->once, json);
+    schedule_load(&own->timetable, json);
     own->exits = exits_load(json);
     steps_read_former(app, json);
     marathon_note_version(m, app->current.time);

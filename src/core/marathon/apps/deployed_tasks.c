@@ -278,6 +278,10 @@ static void retire(struct instance *i)
 
 void deployed_lose_task(struct instance *i)
 {
+    if (app_is_scheduled(i->app)) {
+        schedule_take_end(i, NULL);
+        return;
+    }
     if (sticky_binds(i))
         sticky_pass_on(i, i);
     instance_start_again(i);
@@ -317,10 +321,18 @@ void deployed_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
     struct marathon *m = i->marathon;
     bool is_fault = is_apps_fault(i, status), is_pod = i->task_count > 0;
     bool is_agent_gone = status->state == TASK(GONE) || status->state == TASK(GONE_BY_OPERATOR);
-    bool must_stay = definition_is_of_stack(i->app->current.definition) && !app_runs_once(i->app) &&
-                     !i->is_stopping;
-    if (is_fault && (is_pod || must_stay || status->state != TASK(FINISHED)))
+    bool is_finite = app_runs_once(i->app) || app_is_scheduled(i->app);
+    bool must_stay =
+        definition_is_of_stack(i->app->current.definition) && !is_finite && !i->is_stopping;
+    bool is_cut_short = is_finite && status->state == TASK(KILLED) && !i->is_stopping;
+    if (is_cut_short || (is_fault && (is_pod || must_stay || status->state != TASK(FINISHED))))
         note_failure(i, status);
+    if (app_is_scheduled(i->app)) {
+        status_note_end(i, status);
+        note_ended(i, status);
+        schedule_take_end(i, status);
+        return;
+    }
     if (outcome_of(i, status).is_unstartable)
         former_note_unstarted(i);
     if (is_fault && !i->is_stopping) {

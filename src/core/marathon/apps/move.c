@@ -64,7 +64,7 @@ static bool leaves_data(const struct app *app)
 bool app_can_move(const struct app *app)
 {
     const struct spec *spec = &app->current.spec;
-    return !spec->is_daemon && app->current.definition->run_once == NULL && !spec->ends_first &&
+    return !spec->is_daemon && !app_runs_once(app) && !app_is_scheduled(app) && !spec->ends_first &&
            spec->volume_count + spec->mount_count == 0 && !leaves_data(app);
 }
 
@@ -393,6 +393,12 @@ enum move_state move_state_of(const struct app *app, const char **ret_why)
         return say(MOVE_ENDS, "it is being deleted", ret_why);
     if (app->current.spec.is_daemon)
         return say(MOVE_STUCK, "it runs on every agent", ret_why);
+    if (app_runs_once(app))
+        return say(MOVE_STUCK, "it is a one-time step, and starts again after it was ended",
+                   ret_why);
+    if (app_is_scheduled(app))
+        return say(MOVE_STUCK, "its scheduled run has not ended, and would not be repeated",
+                   ret_why);
     if (app->current.spec.volume_count == 0 && leaves_data(app))
         return say(MOVE_STUCK, "it keeps data on that node, and waits for its return", ret_why);
     if (!app_can_move(app))

@@ -393,7 +393,9 @@ static void plan_update(const struct app *app, struct change *change, bool keeps
     bool is_same = plan_is_scaling_only(app->current.definition, change->definition) &&
                    plan_has_digest(app, change, app->current.configured_at);
     change->sets_number = change->definition->instances != app->current.spec.instances;
-    change->is_restart |= once_state(app) == ONCE_FAILED && !change->is_scaling && !keeps_tasks;
+    bool must_repeat =
+        once_state(app) == ONCE_FAILED || (once_is_stale(app) && !change->skips_step);
+    change->is_restart |= must_repeat && !change->is_scaling && !keeps_tasks;
     keeps_tasks |= !is_same && service_change_keeps_tasks(app, change);
     change->type = PLAN_RESTART;
     if (change->is_restart || change->stored != NULL || (!is_same && !keeps_tasks))

@@ -592,6 +592,10 @@ void app_settle(struct marathon *m, struct app *app)
         stop_some(m, app, SIZE_MAX, is_any);
         return;
     }
+    if (app_is_scheduled(app)) {
+        schedule_settle(app, !waits_for_step(app) || is_scaled_meanwhile(app));
+        return;
+    }
     if ((waits_for_step(app) && !is_scaled_meanwhile(app)) ||
         (awaits_image && !app_runs_once(app))) {
         keep_old(m, app);
@@ -646,6 +650,8 @@ bool app_is_settled(const struct app *app, enum plan_type type)
         return true;
     if (former_awaits_try(app))
         return false;
+    if (app_is_scheduled(app))
+        return schedule_is_settled(app);
     if (app_runs_once(app))
         return once_state(app) == ONCE_SUCCEEDED && app->instance_count == 0;
     if (app->current.spec.is_daemon)

@@ -222,6 +222,7 @@ void show_app(const struct app *app, unsigned what, struct json_writer *w)
     show_autoscale(app, w);
     ingress_show_app(app, w);
     once_show(app, w);
+    schedule_show(app, w);
     exits_show(app, w);
     if (what & SHOW_READINESS) {
         JSON_KEY(w, "readinessCheckResults");

@@ -59,8 +59,8 @@ static bool may_take_places(const struct marathon *m, const Marathon__App *good,
     if (m->options.roster != NULL && user != NULL && !text_is_equal(definition_user(good), user) &&
         roster_is_members_owner(m->options.roster, user))
         return false;
-    return good->run_once == NULL && next->run_once == NULL &&
-           rollout_is_daemon(good) == rollout_is_daemon(next) &&
+    return good->run_once == NULL && next->run_once == NULL && good->schedule == NULL &&
+           next->schedule == NULL && rollout_is_daemon(good) == rollout_is_daemon(next) &&
            volumes_have_persistent(good) == volumes_have_persistent(next);
 }
 

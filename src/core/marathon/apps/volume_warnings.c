@@ -50,7 +50,7 @@ static void warn_of_relative(struct rest_call *c, const Marathon__App *app,
 
 void warn_of_image_volumes(struct rest_call *c, const Marathon__App *app, const char *lines)
 {
-    if (app->run_once != NULL)
+    if (app->run_once != NULL || app->schedule != NULL)
         return; // a step often has the image of a database, for its client
     JSON_TREE_FOREACH (image_volumes_find_unmounted(c->arena, app, lines), path)
         rest_warn(c,

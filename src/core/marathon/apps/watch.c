@@ -740,7 +740,10 @@ bool apps_find_troubles(struct findings *f)
         ingress_report_app(f, app);
         examine_backup_checks(f, app);
         examine_removals(f, app);
-        if (watch->is_well && (watch->pile_due == 0 || f->marathon->now.mono < watch->pile_due))
+        if (app_is_scheduled(app))
+            schedule_find_troubles(f, app);
+        else if (watch->is_well &&
+                 (watch->pile_due == 0 || f->marathon->now.mono < watch->pile_due))
             f->figures.instances_wanted += app->current.spec.instances;
         else
             examine(f, app);

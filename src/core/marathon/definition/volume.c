@@ -129,7 +129,8 @@ void volumes_fit(struct arena *arena, Marathon__App *app)
         WIRE_SET(upgrade, minimum_health_capacity, 0.5);
     if (!upgrade->has_maximum_over_capacity && ends_first)
         WIRE_SET(upgrade, maximum_over_capacity, 0);
-    if (app->unreachable_strategy == NULL && (volumes_bind_to_node(app) || app->run_once != NULL)) {
+    if (app->unreachable_strategy == NULL &&
+        (volumes_bind_to_node(app) || app->run_once != NULL || app->schedule != NULL)) {
         app->unreachable_strategy = WIRE_NEW(arena, Marathon__Unreachable, marathon__unreachable);
         app->unreachable_strategy->disabled = TEXT("disabled");
     }

@@ -53,6 +53,8 @@ struct owner {
     void (*repeat_launch)(struct instance *i);
     // Required for apps with volumes: the agent of the instance's volumes was marked as gone.
     void (*leave_volumes)(struct instance *i);
+    // The files of a volume are replaced or gone. `holder` is NULL unless it is an app's own.
+    void (*note_replaced_volume)(struct marathon *m, const char *name, const struct app *holder);
     // For an owner whose tasks finish, and have few attempts. Returns a name that the app shares
     // with others that probably run the same program. The caller frees it.
     char *(*name_program)(const struct app *app);

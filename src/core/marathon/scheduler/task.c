@@ -406,7 +406,8 @@ static void add_image_variables(const struct launch *l, Mesos__V1__Environment *
         return;
     // An app's own checks replace the image's. A job would be killed for not being the image's
     // server.
-    if (!app->owner->is_lasting || definition->n_health_checks > 0 || definition->run_once != NULL)
+    if (!app->owner->is_lasting || definition->n_health_checks > 0 ||
+        definition->run_once != NULL || definition->schedule != NULL)
         add_variable(environment, IMAGE_CHECK_VARIABLE, IMAGE_CHECK_NONE, arena);
     if (!app_lacks_digest(app, l->version) || definition->container->docker->force_pull_image)
         return;

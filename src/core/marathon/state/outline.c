@@ -29,6 +29,7 @@ static const char fields[] =
     "version versionInfo lastScalingAt lastConfigChangeAt tasksStaged tasksRunning tasksHealthy "
     "tasksUnhealthy deployments lastTaskFailure timestamp portDefinitions port networks mode "
     "autoscaleState wantedInstances runOnceState exitState exited failed instancesBeforeStop "
+    "scheduleState activeRun lastRun endedAt "
     // Pods.
     "spec status statusSince lastUpdated lastChanged containers containerId endpoints "
     "allocatedHostPort healthy agentHostname agentRegion agentZone addresses specReference "

@@ -370,6 +370,24 @@ static void rest_cancel_move(struct rest_call *c)
     answer_volume(c, c->id, 200);
 }
 
+static void note_replaced(struct marathon *m, const char *name, const struct app *holder)
+{
+    OWNERS_FOREACH (m, owner)
+        if (owner->note_replaced_volume != NULL)
+            owner->note_replaced_volume(m, name, holder);
+}
+
+// An import goes to the agent. Its client tells of it beforehand, since it may not live to the end.
+static void rest_note_import(struct rest_call *c)
+{
+    struct volume_row row;
+    if (!find_row(c, &row))
+        return;
+    if (row.volume != NULL || row.reservation != NULL)
+        note_replaced(c->marathon, WIRE_GET(row.volume, name), WIRE_GET(row.reservation, app));
+    c->answer->status = 204;
+}
+
 static bool use_copy(struct rest_call *c, struct volume_copy *copy)
 {
     struct marathon *m = c->marathon;
@@ -395,6 +413,8 @@ static bool use_copy(struct rest_call *c, struct volume_copy *copy)
                           i->app->id, v->name);
     }
     log_info("The volume '%s' goes on with its copy on %s", v->name, copy->node);
+    if (v->current != copy)
+        note_replaced(m, v->name, NULL);
     volume_choose(m, v, copy);
     return true;
 }
@@ -447,6 +467,7 @@ static bool remove_named(struct rest_call *c, struct volume *v)
     MAP_FOREACH (&m->volumes->copies, entry)
         if (copy_find_volume(m, entry->value) == v)
             copy_remove(m, entry->value);
+    note_replaced(m, v->name, NULL);
     volume_free(m, v);
     nodes_note_change(m);
     return true;
@@ -496,6 +517,7 @@ static const struct {
     {"", "DELETE,GET,HEAD", rest_show_volume, NULL, rest_remove_volume},
     {"/resize", "POST", NULL, rest_resize_volume, NULL},
     {"/move", "DELETE,POST", NULL, rest_move_volume, rest_cancel_move},
+    {"/replace", "POST", NULL, rest_note_import, NULL},
     {"/use", "POST", NULL, rest_use_copy, NULL},
 };
 

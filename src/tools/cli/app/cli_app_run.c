@@ -4,6 +4,8 @@
 //
 // The command is the job's program, and its output is read from the sandbox. But a job has no
 // input. So with -i or -t the job only keeps the container up, and the command is a session in it.
+//
+// Without a command, a scheduled app gets no job: the service starts one of its runs.
 
 #include <errno.h>
 #include <math.h>
@@ -136,7 +138,8 @@ static int submit(struct cli *cli, const struct json_tree *app, const struct cli
 // ---- following the job ----
 
 struct one_off {
-    const char *id;
+    const char *id; // of the job, or of the scheduled app
+    const char *earlier_task; // of that app's last run before this one; NULL for a job
     const struct cli_exec *exec;
     struct app_places places;
     struct cli_log logs[2]; // stdout, stderr
@@ -217,7 +220,7 @@ static int visit_task(struct cli *cli, struct one_off *job, const struct json_tr
                       bool *ret_is_over, struct error *err)
 {
     const struct app_task task = {.id = json_tree_text(element, "taskId"),
-                                  .agent_id = json_tree_text(element, "agentId")};
+                                  .agent_id = json_tree_text(element, job->earlier_task != NULL ? "slaveId" : "agentId")};
     bool has_session = job->exec->is_interactive && !job->has_ended;
     struct app_place place;
     int r = cli_app_find_place(cli, &job->places, &task, has_session, &place, err);
@@ -275,15 +278,47 @@ static int look_at_job(struct cli *cli, void *ctx, bool *ret_is_over, struct err
                      why[0] != '\0' ? ": " : "", why);
 }
 
+// The same for the run of a scheduled app.
+static int look_at_run(struct cli *cli, void *ctx, bool *ret_is_over, struct error *err)
+{
+    struct one_off *job = ctx;
+    struct app_view view;
+    int r = cli_app_view(cli, job->id, &view, err);
+    if (r != 0)
+        return r;
+    const struct json_tree *runs = json_tree_get(view.shown, "scheduleState");
+    const struct json_tree *last = json_tree_get(runs, "lastRun");
+    job->has_ended = strcmp(json_tree_text(last, "taskId"), job->earlier_task) != 0;
+    const struct json_tree *run = job->has_ended ? last : json_tree_get(runs, "activeRun");
+    if (run->count == 0 && !json_tree_has(runs, "whyLate"))
+        return error_set(err, CLI_ERROR_FAILED, "%s was changed before it could run", job->id);
+    if (run->count == 0) {
+        cli_progress(cli, "%s waits, since %s", job->id, json_tree_text(runs, "whyLate"));
+        return 0;
+    }
+    cli_progress_end();
+    r = visit_task(cli, job, run, ret_is_over, err);
+    if (!job->has_ended)
+        return r == CLI_ERROR_NOT_FOUND || r == CLI_ERROR_DENIED ? 0 : r;
+    bool has_exited = json_tree_integer(run, "exitCode") != 0 ||
+                      strcmp(json_tree_text(run, "state"), "succeeded") == 0;
+    *ret_is_over = r == 0 || !has_exited;
+    if (has_exited)
+        return r != 0 ? r : (int)json_tree_integer(run, "exitCode");
+    return error_set(err, CLI_ERROR_FAILED, "The run has %s. See `mesos app info %s`",
+                     json_tree_text(run, "state"), job->id);
+}
+
 // A lost connection does not cancel a command without a session, which may be a migration.
-static int follow(struct cli *cli, const char *id, const struct cli_exec *exec, struct error *err)
+static int follow(struct cli *cli, const char *id, const char *earlier_task, const struct cli_exec *exec, struct error *err)
 {
     struct one_off job = {.id = id,
+                          .earlier_task = earlier_task,
                           .exec = exec,
                           .logs = {{.file = "stdout"}, {.file = "stderr", .hides_notes = true}},
                           .lines = {{.file = "stdout"}, {.file = "stderr"}}};
     struct error ignored;
-    int r = cli_app_look_on(cli, look_at_job, &job, err);
+    int r = cli_app_look_on(cli, earlier_task != NULL ? look_at_run : look_at_job, &job, err);
     cli_progress_end();
     for (size_t i = 0; i < ARRAY_COUNT(job.logs); i++) {
         AUTO_BUF struct buf rest = BUF_INIT;
@@ -294,10 +329,10 @@ static int follow(struct cli *cli, const char *id, const struct cli_exec *exec, 
     }
     cli_app_places_free(&job.places);
     const char *cancel = arena_printf(cli->arena, "/v1/runs/%s/actions/cancel", id);
-    if (!job.has_ended && (exec->is_interactive || interruption != 0))
+    if (!job.has_ended && earlier_task == NULL && (exec->is_interactive || interruption != 0))
         job.has_ended = cli_app_ask(cli, "POST", cancel, "{}", NULL, &ignored) == 0;
     if (!job.has_ended)
-        fprintf(stderr, "mesos: the job may still run: see `mesos job info %s`\n", id);
+        fprintf(stderr, "mesos: the job may still run: see `mesos %s info %s`\n", earlier_task != NULL ? "app" : "job", id);
     return interruption != 0 ? SIGNAL_BASE + interruption : r;
 }
 
@@ -319,6 +354,17 @@ static int prepend_entrypoint(struct cli *cli, const struct app_view *view, stru
     return 0;
 }
 
+static int run_scheduled(struct cli *cli, const struct app_view *view, struct error *err)
+{
+    static const char *const flags[] = {"env", "user", "workdir", "cpus", "mem"};
+    for (size_t i = 0; i < ARRAY_COUNT(flags); i++)
+        if (cli_has_flag(cli, flags[i]))
+            return error_set(err, CLI_ERROR_USAGE, "--%s needs a COMMAND, since %s runs as it is defined", flags[i], view->id);
+    const struct json_tree *last = json_tree_get(json_tree_get(view->shown, "scheduleState"), "lastRun");
+    int r = cli_app_ask(cli, "POST", cli_app_path(cli, "/v2/schedules", view->id, ""), NULL, NULL, err);
+    return r != 0 ? r : follow(cli, view->id, json_tree_text(last, "taskId"), &(struct cli_exec){0}, err);
+}
+
 int cli_app_run(struct cli *cli, struct error *err)
 {
     struct cli_exec exec;
@@ -327,6 +373,9 @@ int cli_app_run(struct cli *cli, struct error *err)
     int r = cli_app_read_command(cli, cli_has_flag(cli, "entrypoint"), &exec, &view, err);
     if (r != 0 || (r = prepend_entrypoint(cli, &view, &exec, err)) != 0)
         return r;
+    if (json_tree_has(view.definition, "schedule") && cli->word_count == 1 &&
+        !cli_has_flag(cli, "interactive") && !cli_has_flag(cli, "tty") && !cli_has_flag(cli, "entrypoint"))
+        return run_scheduled(cli, &view, err);
     bool has_input = exec.is_interactive;
     exec.is_interactive = cli_has_flag(cli, "interactive") || exec.is_terminal;
     if (view.is_pod || (exec.is_interactive && !cli_app_is_oci(view.definition)))
@@ -344,5 +393,5 @@ int cli_app_run(struct cli *cli, struct error *err)
         return r;
     if (json_tree_has(job, "warning"))
         fprintf(stderr, "Warning: %s\n", cli_run_text(cli, job, "warning"));
-    return follow(cli, cli_run_text(cli, job, "number"), &exec, err);
+    return follow(cli, cli_run_text(cli, job, "number"), NULL, &exec, err);
 }

@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/mem.h"
@@ -11,6 +12,7 @@
 #include "cli/app/cli_app.h"
 #include "cli/app/cli_compose.h"
 #include "cli/app/cli_ports.h"
+#include "cli/app/log_moment.h"
 #include "cli/app/stack/cli_stack.h"
 #include "cli/frame/cli_commands.h"
 #include "cli/frame/shared/cli_owner.h"
@@ -125,35 +127,70 @@ static bool runs_unchecked(struct cli *cli, const struct json_tree *app, unsigne
     return false;
 }
 
+// Returns "3h12m ago" or "in 5m3s", or "-" for an empty time.
+static const char *tell_distance(struct cli *cli, const char *text)
+{
+    int64_t us;
+    if (!cli_times_parse_moment(text, 0, &us))
+        return "-";
+    double ahead = (double)us / 1e6 - (double)time(NULL);
+    return ahead > 0 ? arena_printf(cli->arena, "in %s", cli_text_age(cli->arena, ahead))
+                     : arena_printf(cli->arena, "%s ago", cli_text_age(cli->arena, -ahead));
+}
+
+static const char *tell_last_run(struct cli *cli, const struct json_tree *runs)
+{
+    const struct json_tree *last = json_tree_get(runs, "lastRun");
+    return last->count == 0 ? "-"
+                            : arena_printf(cli->arena, "%s %s", json_tree_text(last, "state"),
+                                           tell_distance(cli, json_tree_text(last, "endedAt")));
+}
+
 void cli_app_print_list(struct cli *cli, const struct json_tree *apps, const struct json_tree *pods)
 {
-    static const struct cli_column columns[] = {
+    struct cli_column columns[9] = {
         {"APP", CLI_COLUMN_TEXT},      {"STATE", CLI_COLUMN_STATE}, {"RUNNING", CLI_COLUMN_NUMBER},
-        {"WANTED", CLI_COLUMN_NUMBER}, {"CPUS", CLI_COLUMN_NUMBER}, {"MEM", CLI_COLUMN_NUMBER},
-        {"HEALTHY", CLI_COLUMN_NUMBER}};
+        {"WANTED", CLI_COLUMN_NUMBER}, {"CPUS", CLI_COLUMN_NUMBER}, {"MEM", CLI_COLUMN_NUMBER}};
+    size_t column_count = 6;
     struct map delayed = read_delayed(cli);
-    bool has_health = false;
+    bool has_health = false, has_runs = false;
     unsigned questions_left = LIST_QUESTIONS_MAX;
-    JSON_TREE_FOREACH (apps, app)
+    JSON_TREE_FOREACH (apps, app) {
         has_health = has_health || is_checked(app);
-    struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns) - !has_health);
+        has_runs = has_runs || json_tree_has(app, "scheduleState");
+    }
+    if (has_health)
+        columns[column_count++] = (struct cli_column){"HEALTHY", CLI_COLUMN_NUMBER};
+    if (has_runs) {
+        columns[column_count++] = (struct cli_column){"LAST RUN", CLI_COLUMN_TEXT};
+        columns[column_count++] = (struct cli_column){"NEXT RUN", CLI_COLUMN_TEXT};
+    }
+    struct cli_table *table = cli_table_new(cli, columns, column_count);
     JSON_TREE_FOREACH (apps, app) {
         const char *id = json_tree_text(app, "id");
         cli_table_add(table, cli_clean(cli->arena, id));
         const char *state = state_in_list(cli, app, &questions_left);
         cli_table_add(table, cli_app_failing_or(&delayed, id, state));
         cli_table_addf(table, "%.0f", json_tree_number(app, "tasksRunning"));
-        cli_table_addf(table, "%.0f", json_tree_number(app, "instances"));
+        const struct json_tree *runs = json_tree_get(app, "scheduleState");
+        if (runs->type == JSON_TREE_OBJECT)
+            cli_table_add(table, "-");
+        else
+            cli_table_addf(table, "%.0f", json_tree_number(app, "instances"));
         cli_table_add(table, cli_text_amount(cli->arena, json_tree_number(app, "cpus")));
         cli_table_add(table, cli_text_megabytes(cli->arena, json_tree_number(app, "mem")));
         if (is_checked(app) && !runs_unchecked(cli, app, &questions_left))
             cli_table_addf(table, "%.0f", json_tree_number(app, "tasksHealthy"));
         else if (has_health)
             cli_table_add(table, "-");
+        if (has_runs) {
+            cli_table_add(table, tell_last_run(cli, runs));
+            cli_table_add(table, tell_distance(cli, json_tree_text(runs, "nextRunAt")));
+        }
     }
     JSON_TREE_FOREACH (pods, pod) {
         cli_pod_add_row(cli, table, pod, &delayed);
-        if (has_health)
+        for (int i = has_health + 2 * has_runs; i > 0; i--)
             cli_table_add(table, "-");
     }
     map_free(&delayed);
@@ -253,6 +290,20 @@ static void put_image(struct cli *cli, const struct json_tree *app)
     cli_put_port_fields(cli, app);
 }
 
+static void put_runs(struct cli *cli, const struct json_tree *app)
+{
+    const struct json_tree *schedule = json_tree_get(app, "schedule");
+    const struct json_tree *runs = json_tree_get(app, "scheduleState");
+    const char *next = json_tree_text(runs, "nextRunAt");
+    cli_fieldf(cli, "Schedule", "%s (%s)", json_tree_text(schedule, "cron"),
+               json_tree_text(schedule, "timezone"));
+    cli_field(cli, "Last run", tell_last_run(cli, runs));
+    if (next[0] != '\0')
+        cli_fieldf(cli, "Next run", "%s (%s)", next, tell_distance(cli, next));
+    if (json_tree_has(runs, "whyLate"))
+        cli_field(cli, "Why late", json_tree_text(runs, "whyLate"));
+}
+
 static int run_app_info(struct cli *cli, struct error *err)
 {
     struct json_tree *json, *pod;
@@ -280,6 +331,11 @@ static int run_app_info(struct cli *cli, struct error *err)
     cli_field(cli, "App", id);
     cli_app_put_state(cli, id, state_in_view(&view));
     cli_ingress_put_fields(cli, app);
+    if (json_tree_is_true(json_tree_get(app, "runOnceState"), "volumeReplaced"))
+        cli_field(cli, "Next run", "at the next deploy or start, since a volume was replaced");
+    if (json_tree_has(app, "schedule"))
+        put_runs(cli, app);
+    else
     cli_fieldf(cli, "Instances", "%.0f of %.0f", json_tree_number(app, "tasksRunning"),
                json_tree_number(app, "instances"));
     if (view.outdated > 0)
@@ -580,7 +636,8 @@ const struct cli_command cli_app_commands[] = {
      .help = "The command is a batch job with the app's image, variables, secrets, volumes and "
              "networks, so no instance needs to run. You get its output and its exit status, and "
              "Ctrl-C cancels it. COMMAND goes to the image's entry point. With -i or -t it runs "
-             "without the entry point, and the image needs sh and sleep. Put flags before APP.",
+             "without the entry point, and the image needs sh and sleep. Put flags before APP. "
+ "Without COMMAND, a scheduled app starts a run of its own now.",
      .words = {ONE("APP", CLI_TEXT), MANY("COMMAND", CLI_TEXT, false)},
      .flags = {AT_SERVICE,
                CLI_PROJECT_FLAG,

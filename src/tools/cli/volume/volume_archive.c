@@ -143,6 +143,15 @@ static int import_growing(struct cli *cli, const struct json_tree *row,
     return r;
 }
 
+// One-time steps run again after the import. A service of 0.6.0 lacks the route.
+static int announce_import(struct cli *cli, const struct json_tree *row, struct error *err)
+{
+    struct volume_change change = {
+        .method = "POST", .name = json_tree_text(row, "id"), .verb = "/replace"};
+    int r = cli_volume_change(cli, &change, NULL, err);
+    return r != 0 && cli->status == 404 ? 0 : r;
+}
+
 static int check_flags_of_new(struct cli *cli, const struct json_tree *row, struct error *err)
 {
     static const char *const flags[] = {"size", "node", "user"};
@@ -190,6 +199,8 @@ int cli_volume_run_import(struct cli *cli, struct error *err)
         r = check_flags_of_new(cli, row, err);
     if (r == 0)
         r = cli_volume_find_agent(cli, row, &agent, err);
+    if (r == 0 && !is_new && cli_has_flag(cli, "replace"))
+        r = announce_import(cli, row, err);
     if (r != 0)
         return r;
     const char *name = json_tree_text(row, "name");

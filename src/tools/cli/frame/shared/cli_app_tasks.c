@@ -152,9 +152,11 @@ static void read_app(struct arena *arena, const struct json_tree *app, const str
         view->ready += task.is_current && task.is_ready;
         view->tasks[view->task_count++] = task;
     }
-    if (strcmp(cli_app_once_state(app), "succeeded") == 0) {
-        struct app_task task =
-            read_app_task(arena, app, json_tree_get(app, "runOnceState"), "taskId");
+    const struct json_tree *runs = json_tree_get(app, "scheduleState");
+    const struct json_tree *once = json_tree_has(runs, "lastRun") && !json_tree_has(runs, "activeRun")
+        ? json_tree_get(runs, "lastRun") : json_tree_get(app, "runOnceState");
+    if (strcmp(json_tree_text(once, "state"), "succeeded") == 0) {
+        struct app_task task = read_app_task(arena, app, once, "taskId");
         view->finished = arena_dup(arena, &task, sizeof(task));
     }
     if (last->type == JSON_TREE_OBJECT)

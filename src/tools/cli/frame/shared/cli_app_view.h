@@ -45,7 +45,7 @@ struct app_view {
     size_t task_count, failure_count;
     struct app_task *ended; // the last tasks of an app that have run, the newest first
     size_t ended_count;
-    const struct app_task *finished; // with `runOnce`: the task that has succeeded; or NULL
+    const struct app_task *finished; // of a step or a schedule: the last task, if it succeeded
 };
 
 // Asks the service. Everything is in the arena.
