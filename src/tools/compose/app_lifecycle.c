@@ -113,14 +113,17 @@ static int64_t find_step_retries(const struct translation *t, struct restart res
     return restart.retries != 0 ? restart.retries : STEP_RETRIES_MAX;
 }
 
-static void add_schedule(const struct translation *t, const struct json_tree *given, struct restart restart)
+static void add_schedule(const struct translation *t, const struct json_tree *given,
+                         struct restart restart)
 {
     struct json_tree *schedule = compose_new(t->c, given, JSON_TREE_OBJECT, NULL);
-    compose_set_copy(t->c, schedule, "cron", given->type == JSON_TREE_OBJECT ? compose_find(given, "cron") : given);
+    compose_set_copy(t->c, schedule, "cron",
+                     given->type == JSON_TREE_OBJECT ? compose_find(given, "cron") : given);
     compose_set_copy(t->c, schedule, "timezone", compose_find(given, "timezone"));
     compose_set(t->app, "schedule", schedule);
     if (restart.kind == RESTART_ALWAYS || restart.kind == RESTART_ON_FAILURE)
-        WARN(t->c, restart.at, "'%s' has no effect: a scheduled service starts only at its times", restart.at->key);
+        WARN(t->c, restart.at, "'%s' has no effect: a scheduled service starts only at its times",
+             restart.at->key);
     const struct json_tree *update = compose_find(t->service, "deploy.update_config");
     if (update != NULL)
         WARN(t->c, update, "'update_config' has no effect: the next run has the new definition");
@@ -327,11 +330,12 @@ void compose_add_lifecycle(const struct translation *t)
         return;
     }
     if (!is_once)
- add_schedule(t, cron, restart);
- else
-    compose_set_integer(c, compose_member(c, t->app, "runOnce", JSON_TREE_OBJECT), "retries",
-                        find_step_retries(t, restart));
+        add_schedule(t, cron, restart);
+    else
+        compose_set_integer(c, compose_member(c, t->app, "runOnce", JSON_TREE_OBJECT), "retries",
+                            find_step_retries(t, restart));
     disable_image_check(t); // a step often has the image of a server
     if (json_tree_has(check, "test"))
-        WARN(c, check, "'healthcheck' has no effect: a %s counts by its exit status", is_once ? "one-time step" : "scheduled service");
+        WARN(c, check, "'healthcheck' has no effect: a %s counts by its exit status",
+             is_once ? "one-time step" : "scheduled service");
 }

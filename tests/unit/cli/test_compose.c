@@ -487,6 +487,26 @@ static void test_backup_command(void **state)
     }
 }
 
+static void test_schedules(void **state)
+{
+    (void)state;
+    load(WEB "  x-cron: 0 3 * * *\n  restart: 'no'\n");
+    expect(app("web"), "schedule", "{'cron':'0 3 * * *'}");
+    expect(app("web"), "restartPolicy", "null");
+    expect(app("web"), "autoVolume", "null");
+    load(WEB "  x-cron: {cron: '0 3 * * *', timezone: Europe/Lisbon}\n  restart: always\n");
+    expect(app("web"), "schedule.timezone", "'Europe/Lisbon'");
+    expect_finding("W compose.yaml:5 'restart' has no effect");
+    const char *const bad[][2] = {{"0 25 * * *", "compose.yaml:4"},
+                                  {"{timezone: UTC}", "cron"},
+                                  {"0 3 * * *\n  x-once: true", "one-time step cannot"},
+                                  {"0 3 * * *\n  scale: 2", "must be 1"}};
+    for (size_t i = 0; i < ARRAY_COUNT(bad); i++) {
+        load(arena_printf(arena, WEB "  x-cron: %s\n", bad[i][0]));
+        expect_finding(bad[i][1]);
+    }
+}
+
 static void test_secrets(void **state)
 {
     (void)state;
@@ -615,6 +635,7 @@ int main(void)
         TEST(test_two_directories_never_share_a_volume),
         TEST(test_the_home_directory_is_not_uploaded),
         TEST(test_backup_command),
+        TEST(test_schedules),
         TEST(test_secrets),
         TEST(test_uploaded_directory),
         TEST(test_all_findings_come_at_once),

@@ -138,7 +138,7 @@ static int submit(struct cli *cli, const struct json_tree *app, const struct cli
 // ---- following the job ----
 
 struct one_off {
-    const char *id; // of the job, or of the scheduled app
+    const char *id;           // of the job, or of the scheduled app
     const char *earlier_task; // of that app's last run before this one; NULL for a job
     const struct cli_exec *exec;
     struct app_places places;
@@ -219,8 +219,9 @@ static int print_new_output(struct cli *cli, struct one_off *job, size_t index, 
 static int visit_task(struct cli *cli, struct one_off *job, const struct json_tree *element,
                       bool *ret_is_over, struct error *err)
 {
-    const struct app_task task = {.id = json_tree_text(element, "taskId"),
-                                  .agent_id = json_tree_text(element, job->earlier_task != NULL ? "slaveId" : "agentId")};
+    const struct app_task task = {
+        .id = json_tree_text(element, "taskId"),
+        .agent_id = json_tree_text(element, job->earlier_task != NULL ? "slaveId" : "agentId")};
     bool has_session = job->exec->is_interactive && !job->has_ended;
     struct app_place place;
     int r = cli_app_find_place(cli, &job->places, &task, has_session, &place, err);
@@ -310,7 +311,8 @@ static int look_at_run(struct cli *cli, void *ctx, bool *ret_is_over, struct err
 }
 
 // A lost connection does not cancel a command without a session, which may be a migration.
-static int follow(struct cli *cli, const char *id, const char *earlier_task, const struct cli_exec *exec, struct error *err)
+static int follow(struct cli *cli, const char *id, const char *earlier_task,
+                  const struct cli_exec *exec, struct error *err)
 {
     struct one_off job = {.id = id,
                           .earlier_task = earlier_task,
@@ -332,7 +334,8 @@ static int follow(struct cli *cli, const char *id, const char *earlier_task, con
     if (!job.has_ended && earlier_task == NULL && (exec->is_interactive || interruption != 0))
         job.has_ended = cli_app_ask(cli, "POST", cancel, "{}", NULL, &ignored) == 0;
     if (!job.has_ended)
-        fprintf(stderr, "mesos: the job may still run: see `mesos %s info %s`\n", earlier_task != NULL ? "app" : "job", id);
+        fprintf(stderr, "mesos: the job may still run: see `mesos %s info %s`\n",
+                earlier_task != NULL ? "app" : "job", id);
     return interruption != 0 ? SIGNAL_BASE + interruption : r;
 }
 
@@ -359,10 +362,16 @@ static int run_scheduled(struct cli *cli, const struct app_view *view, struct er
     static const char *const flags[] = {"env", "user", "workdir", "cpus", "mem"};
     for (size_t i = 0; i < ARRAY_COUNT(flags); i++)
         if (cli_has_flag(cli, flags[i]))
-            return error_set(err, CLI_ERROR_USAGE, "--%s needs a COMMAND, since %s runs as it is defined", flags[i], view->id);
-    const struct json_tree *last = json_tree_get(json_tree_get(view->shown, "scheduleState"), "lastRun");
-    int r = cli_app_ask(cli, "POST", cli_app_path(cli, "/v2/schedules", view->id, ""), NULL, NULL, err);
-    return r != 0 ? r : follow(cli, view->id, json_tree_text(last, "taskId"), &(struct cli_exec){0}, err);
+            return error_set(err, CLI_ERROR_USAGE,
+                             "--%s needs a COMMAND, since %s runs as it is defined", flags[i],
+                             view->id);
+    const struct json_tree *last =
+        json_tree_get(json_tree_get(view->shown, "scheduleState"), "lastRun");
+    int r =
+        cli_app_ask(cli, "POST", cli_app_path(cli, "/v2/schedules", view->id, ""), NULL, NULL, err);
+    return r != 0
+               ? r
+               : follow(cli, view->id, json_tree_text(last, "taskId"), &(struct cli_exec){0}, err);
 }
 
 int cli_app_run(struct cli *cli, struct error *err)
@@ -374,7 +383,8 @@ int cli_app_run(struct cli *cli, struct error *err)
     if (r != 0 || (r = prepend_entrypoint(cli, &view, &exec, err)) != 0)
         return r;
     if (json_tree_has(view.definition, "schedule") && cli->word_count == 1 &&
-        !cli_has_flag(cli, "interactive") && !cli_has_flag(cli, "tty") && !cli_has_flag(cli, "entrypoint"))
+        !cli_has_flag(cli, "interactive") && !cli_has_flag(cli, "tty") &&
+        !cli_has_flag(cli, "entrypoint"))
         return run_scheduled(cli, &view, err);
     bool has_input = exec.is_interactive;
     exec.is_interactive = cli_has_flag(cli, "interactive") || exec.is_terminal;

@@ -148,9 +148,9 @@ static const char *tell_last_run(struct cli *cli, const struct json_tree *runs)
 
 void cli_app_print_list(struct cli *cli, const struct json_tree *apps, const struct json_tree *pods)
 {
-    struct cli_column columns[9] = {
-        {"APP", CLI_COLUMN_TEXT},      {"STATE", CLI_COLUMN_STATE}, {"RUNNING", CLI_COLUMN_NUMBER},
-        {"WANTED", CLI_COLUMN_NUMBER}, {"CPUS", CLI_COLUMN_NUMBER}, {"MEM", CLI_COLUMN_NUMBER}};
+    struct cli_column columns[9] = {{"APP", CLI_COLUMN_TEXT},       {"STATE", CLI_COLUMN_STATE},
+                                    {"RUNNING", CLI_COLUMN_NUMBER}, {"WANTED", CLI_COLUMN_NUMBER},
+                                    {"CPUS", CLI_COLUMN_NUMBER},    {"MEM", CLI_COLUMN_NUMBER}};
     size_t column_count = 6;
     struct map delayed = read_delayed(cli);
     bool has_health = false, has_runs = false;
@@ -336,8 +336,8 @@ static int run_app_info(struct cli *cli, struct error *err)
     if (json_tree_has(app, "schedule"))
         put_runs(cli, app);
     else
-    cli_fieldf(cli, "Instances", "%.0f of %.0f", json_tree_number(app, "tasksRunning"),
-               json_tree_number(app, "instances"));
+        cli_fieldf(cli, "Instances", "%.0f of %.0f", json_tree_number(app, "tasksRunning"),
+                   json_tree_number(app, "instances"));
     if (view.outdated > 0)
         cli_fieldf(cli, "Outdated", "%zu with an earlier definition", view.outdated);
     cli_field(cli, "Command", cmd[0] != '\0' ? cli_app_first_line(cli, cmd) : NULL);
@@ -637,7 +637,7 @@ const struct cli_command cli_app_commands[] = {
              "networks, so no instance needs to run. You get its output and its exit status, and "
              "Ctrl-C cancels it. COMMAND goes to the image's entry point. With -i or -t it runs "
              "without the entry point, and the image needs sh and sleep. Put flags before APP. "
- "Without COMMAND, a scheduled app starts a run of its own now.",
+             "Without COMMAND, a scheduled app starts a run of its own now.",
      .words = {ONE("APP", CLI_TEXT), MANY("COMMAND", CLI_TEXT, false)},
      .flags = {AT_SERVICE,
                CLI_PROJECT_FLAG,

@@ -142,7 +142,7 @@ static void read_app(struct arena *arena, const struct json_tree *app, const str
     const struct json_tree *earlier = json_tree_get(app, "earlierTaskFailures");
     const struct json_tree *ended = json_tree_get(app, "endedTasks");
     view->shown = view->definition = app;
-    view->instances = json_tree_number(app, "instances");
+    view->instances = json_tree_has(app, "scheduleState") ? 0 : json_tree_number(app, "instances");
     view->tasks = arena_calloc(arena, tasks->count + 1, sizeof(*view->tasks));
     view->failures = arena_calloc(arena, earlier->count + 1, sizeof(*view->failures));
     JSON_TREE_FOREACH (tasks, one) {
@@ -153,8 +153,10 @@ static void read_app(struct arena *arena, const struct json_tree *app, const str
         view->tasks[view->task_count++] = task;
     }
     const struct json_tree *runs = json_tree_get(app, "scheduleState");
-    const struct json_tree *once = json_tree_has(runs, "lastRun") && !json_tree_has(runs, "activeRun")
-        ? json_tree_get(runs, "lastRun") : json_tree_get(app, "runOnceState");
+    const struct json_tree *once =
+        json_tree_has(runs, "lastRun") && !json_tree_has(runs, "activeRun")
+            ? json_tree_get(runs, "lastRun")
+            : json_tree_get(app, "runOnceState");
     if (strcmp(json_tree_text(once, "state"), "succeeded") == 0) {
         struct app_task task = read_app_task(arena, app, once, "taskId");
         view->finished = arena_dup(arena, &task, sizeof(task));
@@ -166,7 +168,8 @@ static void read_app(struct arena *arena, const struct json_tree *app, const str
     view->ended = arena_calloc(arena, ended->count + 1, sizeof(*view->ended));
     JSON_TREE_FOREACH (ended, one) {
         struct app_task task = read_app_task(arena, app, one, "taskId");
-        task.is_of_stopped = view->instances == 0 && !json_tree_has(app, "runOnceState");
+        task.is_of_stopped =
+            json_tree_number(app, "instances") == 0 && !json_tree_has(app, "runOnceState");
         task.hides_earlier =
             json_tree_is_true(one, one->next == NULL ? "hasEarlier" : "followsGap");
         view->ended[view->ended_count++] = task;

@@ -38,7 +38,7 @@ struct app_view {
     const struct json_tree *definition; // within that
     const struct json_tree *warnings;
     const struct json_tree *rollout;   // what ?embed=app.rollout adds; null for Marathon
-    double instances;                  // wanted
+    double instances;                  // wanted; a scheduled app has none
     double ready;                      // instances that are current and ready
     size_t outdated;                   // tasks that are not current
     struct app_task *tasks, *failures; // the newest failure is the first
