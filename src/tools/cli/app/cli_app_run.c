@@ -359,7 +359,11 @@ static int prepend_entrypoint(struct cli *cli, const struct app_view *view, stru
 
 static int run_scheduled(struct cli *cli, const struct app_view *view, struct error *err)
 {
-    static const char *const flags[] = {"env", "user", "workdir", "cpus", "mem"};
+    static const char *const flags[] = {"interactive", "tty",  "env", "user",
+                                        "workdir",     "cpus", "mem", "entrypoint"};
+    if (!json_tree_has(view->definition, "schedule"))
+        return error_set(err, CLI_ERROR_USAGE,
+                         "`mesos app run` wants COMMAND, since %s has no schedule", view->id);
     for (size_t i = 0; i < ARRAY_COUNT(flags); i++)
         if (cli_has_flag(cli, flags[i]))
             return error_set(err, CLI_ERROR_USAGE,
@@ -382,9 +386,7 @@ int cli_app_run(struct cli *cli, struct error *err)
     int r = cli_app_read_command(cli, cli_has_flag(cli, "entrypoint"), &exec, &view, err);
     if (r != 0 || (r = prepend_entrypoint(cli, &view, &exec, err)) != 0)
         return r;
-    if (json_tree_has(view.definition, "schedule") && cli->word_count == 1 &&
-        !cli_has_flag(cli, "interactive") && !cli_has_flag(cli, "tty") &&
-        !cli_has_flag(cli, "entrypoint"))
+    if (cli->word_count == 1)
         return run_scheduled(cli, &view, err);
     bool has_input = exec.is_interactive;
     exec.is_interactive = cli_has_flag(cli, "interactive") || exec.is_terminal;

@@ -638,7 +638,7 @@ const struct cli_command cli_app_commands[] = {
              "Ctrl-C cancels it. COMMAND goes to the image's entry point. With -i or -t it runs "
              "without the entry point, and the image needs sh and sleep. Put flags before APP. "
              "Without COMMAND, a scheduled app starts a run of its own now.",
-     .words = {ONE("APP", CLI_TEXT), MANY("COMMAND", CLI_TEXT, false)},
+     .words = {ONE("APP", CLI_TEXT), MANY("COMMAND", CLI_TEXT, true)},
      .flags = {AT_SERVICE,
                CLI_PROJECT_FLAG,
                {'i', "interactive", NULL, "Forward standard input.", NULL, 0},
