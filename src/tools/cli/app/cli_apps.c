@@ -127,23 +127,25 @@ static bool runs_unchecked(struct cli *cli, const struct json_tree *app, unsigne
     return false;
 }
 
-// Returns "3h12m ago" or "in 5m3s", or "-" for an empty time.
-static const char *tell_distance(struct cli *cli, const char *text)
+// Returns "3h12m ago" or "in 5m3s", or "-" for an empty time. `is_past` overrules our clock.
+static const char *tell_distance(struct cli *cli, const char *text, bool is_past)
 {
     int64_t us;
     if (!cli_times_parse_moment(text, 0, &us))
         return "-";
     double ahead = (double)us / 1e6 - (double)time(NULL);
-    return ahead > 0 ? arena_printf(cli->arena, "in %s", cli_text_age(cli->arena, ahead))
-                     : arena_printf(cli->arena, "%s ago", cli_text_age(cli->arena, -ahead));
+    return ahead > 0 && !is_past
+               ? arena_printf(cli->arena, "in %s", cli_text_age(cli->arena, ahead))
+               : arena_printf(cli->arena, "%s ago", cli_text_age(cli->arena, MAX(-ahead, 0.0)));
 }
 
 static const char *tell_last_run(struct cli *cli, const struct json_tree *runs)
 {
     const struct json_tree *last = json_tree_get(runs, "lastRun");
-    return last->count == 0 ? "-"
-                            : arena_printf(cli->arena, "%s %s", json_tree_text(last, "state"),
-                                           tell_distance(cli, json_tree_text(last, "endedAt")));
+    return last->count == 0
+               ? "-"
+               : arena_printf(cli->arena, "%s %s", json_tree_text(last, "state"),
+                              tell_distance(cli, json_tree_text(last, "endedAt"), true));
 }
 
 void cli_app_print_list(struct cli *cli, const struct json_tree *apps, const struct json_tree *pods)
@@ -185,7 +187,7 @@ void cli_app_print_list(struct cli *cli, const struct json_tree *apps, const str
             cli_table_add(table, "-");
         if (has_runs) {
             cli_table_add(table, tell_last_run(cli, runs));
-            cli_table_add(table, tell_distance(cli, json_tree_text(runs, "nextRunAt")));
+            cli_table_add(table, tell_distance(cli, json_tree_text(runs, "nextRunAt"), false));
         }
     }
     JSON_TREE_FOREACH (pods, pod) {
@@ -299,7 +301,7 @@ static void put_runs(struct cli *cli, const struct json_tree *app)
                json_tree_text(schedule, "timezone"));
     cli_field(cli, "Last run", tell_last_run(cli, runs));
     if (next[0] != '\0')
-        cli_fieldf(cli, "Next run", "%s (%s)", next, tell_distance(cli, next));
+        cli_fieldf(cli, "Next run", "%s (%s)", next, tell_distance(cli, next, false));
     if (json_tree_has(runs, "whyLate"))
         cli_field(cli, "Why late", json_tree_text(runs, "whyLate"));
 }
