@@ -35,15 +35,18 @@ DIRECTORIES = {
     "names": (BASE, "dns.h dns_kept.h names.h"),
     "ingress": (BASE, "ingress.h"),
     "apps": (BASE + ["ingress", "names"], "apps.h"),
+    "stacks": (BASE + ["apps"], "stacks.h"),
     "cron": (BASE, "jobs.h"),
     "batch/jobs": (BASE, "indices.h run.h run_partition.h run_upload.h run_preempt.h runs.h"),
     "batch/queue": (BASE + ["batch/jobs"], "order.h"),
     "batch/api": (BASE + ["batch/jobs", "batch/queue"], "runs_api.h"),
-    "api": (BASE + ["ingress", "apps", "cron", "batch/jobs", "batch/queue", "batch/api"], "openapi.h routes.h schema.h"),
+    "api": (BASE + ["ingress", "apps", "stacks", "cron", "batch/jobs", "batch/queue", "batch/api"], "openapi.h routes.h schema.h"),
 }
 # Headers that only the directories of BASE and the top may include.
 BASE_HEADERS = ["instances/fleet.h", "instances/freed.h", "instances/lingering.h",
                 "agents/quarantine_parts.h", "volumes/reservation_parts.h"]
+# Directories that may include the private headers of another, since they are built on it.
+BUILT_ON = {"stacks": "apps"}
 # The most files that may call each other in a cycle.
 CYCLE_MAX = 15
 # The core's interface to its shell. Each directory defines its own part of it.
@@ -84,7 +87,7 @@ def judge_include(path, header):
         return "%s may not use %s" % (directory, other)
     if is_public(header):
         return None
-    if directory != other and not (header in BASE_HEADERS and directory in (*BASE, TOP)):
+    if other not in (directory, BUILT_ON.get(directory)) and not (header in BASE_HEADERS and directory in (*BASE, TOP)):
         return "it is private to %s" % other
     return "it is private, and a public header would show it to all" if own.endswith(".h") and is_public(own) else None
 

@@ -11,6 +11,7 @@
 #include "marathon/recovery/inherit.h"
 #include "marathon/recovery/loss.h"
 #include "marathon/scheduler/status.h"
+#include "marathon/stacks/stacks.h"
 #include "marathon/state/asker.h"
 #include "marathon/volumes/reservation.h"
 #include "marathon/volumes/volume.h"
@@ -23,7 +24,8 @@ static findings_fn *const parts[] = {
     apps_find_troubles,       jobs_find_troubles,         runs_find_troubles,
     quarantine_find_troubles, status_find_troubles,       inherit_find_troubles,
     inherit_find_down_apps,   loss_find_trouble,          backups_find_troubles,
-    volumes_find_troubles,    reservations_find_troubles, ingress_find_troubles};
+    volumes_find_troubles,    reservations_find_troubles, ingress_find_troubles,
+    stacks_find_troubles};
 
 struct inspection {
     struct findings findings;

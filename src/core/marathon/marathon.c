@@ -42,6 +42,7 @@
 #include "marathon/scheduler/lease.h"
 #include "marathon/scheduler/silent.h"
 #include "marathon/scheduler/status.h"
+#include "marathon/stacks/stacks.h"
 #include "marathon/state/event.h"
 #include "marathon/state/former.h"
 #include "marathon/state/listing.h"
@@ -137,6 +138,7 @@ struct marathon *marathon_new(const struct marathon_options *options,
     reconciler_begin(m);
     yielding_begin(m);
     apps_begin(m);
+    stacks_begin(m);
     ingress_begin(m, apps_all(m));
     backups_begin(m);
     jobs_begin(m);
@@ -160,6 +162,7 @@ struct marathon *marathon_free(struct marathon *m)
     backups_free(m);
     ingress_free(m);
     apps_free(m);
+    stacks_free(m);
     runs_free(m);
     jobs_free(m);
     MAP_FOREACH (&m->zones, entry)
@@ -203,6 +206,7 @@ int marathon_recover(struct marathon *m, const struct marathon_item *items, size
     m->loaded_at = marathon_now_ms(m);
     epochs_resume(m);
     apps_resume(m);
+    stacks_resume(m);
     ingress_follow_apps(m);
     order_resume(m);
     runs_resume(m);
@@ -443,9 +447,9 @@ static bool has_new_roster(const struct marathon *m)
 
 int64_t marathon_next(const struct marathon *m)
 {
-    bool has_work = instances_are_touched(m) || deployments_have_moved(m) || runs_have_work(m) ||
-                    offers_need_step(m) || volumes_need_step(m) || m->unwritten.count > 0 ||
-                    has_new_roster(m);
+    bool has_work = instances_are_touched(m) || deployments_have_moved(m) ||
+                    stacks_are_touched(m) || runs_have_work(m) || offers_need_step(m) ||
+                    volumes_need_step(m) || m->unwritten.count > 0 || has_new_roster(m);
     return has_work ? INT64_MIN : timers_next(&m->timers);
 }
 
@@ -485,9 +489,11 @@ void marathon_step(struct marathon *m, struct instant now)
     volumes_settle(m);
     uploads_follow_nodes(m);
     // A deployment whose step is done touches the apps of its next one.
-    while (instances_are_touched(m) || deployments_have_moved(m)) {
+    while (instances_are_touched(m) || deployments_have_moved(m) || stacks_are_touched(m)) {
         instances_settle(m);
         deployments_advance(m);
+        if (!instances_are_touched(m))
+            stacks_advance(m);
     }
     runs_settle(m);
     if (offers_place_queue(m, reclaim_hold_restarts)) {

@@ -88,6 +88,8 @@ struct marathon_effects {
     void (*add_variables)(void *ctx, Mesos__V1__Environment *environment, struct arena *arena);
     // Sends mail about a run, after the step's write. NULL: the cluster sends none.
     void (*send_mail)(void *ctx, const struct job_mail *mail);
+    // Has the requests repeated whose answers have this key as `awaited`. May be NULL.
+    void (*wake)(void *ctx, const char *key);
     // Returns whether anybody listens to events. If not, most events are not built.
     bool (*is_heard)(void *ctx);
     // Publishes one line of JSON to /v2/events and to the subscribed URLs.
@@ -272,6 +274,10 @@ struct marathon_answer {
     // If set, nothing was changed: repeat the request with the `secrets` of this owner, or of all
     // owners for "". It is from mem_alloc.
     char *secrets_owner;
+    // If set, nothing was changed, and the client would rather wait: repeat the request after the
+    // effect `wake` with this key, or after `wait_ns`. It is from mem_alloc.
+    char *awaited;
+    int64_t wait_ns;
 };
 // Handles a request for /v2/apps, /v2/pods, /v2/groups, /v2/tasks, /v2/queue, /v2/deployments or
 // the APIs of jobs. Send the answer only after the step's write is durable. The caller frees it.

@@ -5,8 +5,10 @@
 #include <stdlib.h>
 
 #include "marathon/batch/jobs/run.h"
+#include "marathon/definition/id.h"
 #include "marathon/definition/rollout.h"
 #include "marathon/definition/runtime.h"
+#include "model/stack_label.h"
 
 // Returns NULL if the record is absent, or no JSON.
 static struct json_tree *read_json(struct migrating *state, struct arena *arena, const char *key)
@@ -210,8 +212,171 @@ static void make_format_2(struct migrating *state)
             migrating_put(state, obsolete[i], NULL, 0);
 }
 
+// ---- format 3, of 0.7.0 ----
+//
+// A stack had a journal, stack-past/ID/VERSION, with what each change replaced. Undoing the
+// changes, newest first, gives the services of each release.
+
+#define JOURNAL "stack-past"
+
+struct conversion {
+    struct migrating *state;
+    struct arena *arena;
+    const char *stack;
+    struct json_tree *services; // id -> the stored app, as of the release that is being made
+};
+
+static const struct json_tree *read_or_null(struct conversion *c, const char *key)
+{
+    return read_json(c->state, c->arena, key) ?: json_tree_new(c->arena, JSON_TREE_NULL, NULL);
+}
+
+static bool is_service_of(const struct conversion *c, const char *id, const struct json_tree *app)
+{
+    const struct json_tree *labels = json_tree_get(json_tree_get(app, "definition"), "labels");
+    return json_tree_has(labels, STACK_LABEL) && !json_tree_is_true(app, "removed") &&
+           strcmp(id_parent(c->arena, id), c->stack) == 0;
+}
+
+// Returns the content of a release. Clears `*is_good` if a service of it was given up.
+static struct json_tree *make_content(struct conversion *c, bool *is_good)
+{
+    struct json_tree *content = doc_object(c->arena);
+    JSON_TREE_FOREACH (c->services, app) {
+        const struct json_tree *definition = json_tree_get(app, "definition");
+        const char *version = arena_printf(c->arena, "version%s/%lld", app->key,
+                                           (long long)json_tree_integer(app, "version"));
+        bool is_given_up = json_tree_is_true(app, "unfinished") ||
+                           json_tree_is_true(read_or_null(c, version), "unfinished");
+        struct json_tree *one = json_tree_copy(c->arena, app);
+        json_tree_remove(one, "unfinished");
+        if (json_tree_has(definition, "runOnce") && !is_given_up)
+            json_tree_set(one, "stepDone", json_tree_new_bool(c->arena, true));
+        JSON_TREE_FOREACH (read_or_null(c, arena_printf(c->arena, "digests%s", app->key)), digest)
+            if (json_tree_integer(digest, "configured") == json_tree_integer(app, "configured"))
+                doc_set_text(c->arena, one, "digest", json_tree_text(digest, "digest"));
+        json_tree_set(content, app->key, one);
+        *is_good &= !is_given_up;
+    }
+    return content;
+}
+
+// Takes the services back to before the entry, and returns what it had changed.
+static struct json_tree *undo_entry(struct conversion *c, const struct json_tree *entry)
+{
+    struct json_tree *changes = doc_list(c->arena);
+    JSON_TREE_FOREACH (json_tree_get(entry, "apps"), item) {
+        const char *id = json_tree_text(item, "id");
+        const struct json_tree *before = json_tree_get(item, "before");
+        bool was_there = is_service_of(c, id, before), is_there = json_tree_has(c->services, id);
+        if (!was_there && !is_there)
+            continue;
+        struct json_tree *change = doc_add_object(c->arena, changes);
+        doc_set_text(c->arena, change, "service", strrchr(id, '/') + 1);
+        doc_set_text(c->arena, change, "change",
+                     !was_there ? "added"
+                     : is_there ? "changed"
+                                : "deleted");
+        json_tree_remove(c->services, id);
+        if (was_there)
+            json_tree_set(c->services, id, json_tree_copy(c->arena, before));
+    }
+    return changes;
+}
+
+// Returns the stack's releases, the newest first. The service judges the newest one anew.
+static struct json_tree *make_releases(struct conversion *c, const char *const *keys, size_t count)
+{
+    struct json_tree *releases = doc_list(c->arena);
+    while (count > 0 && c->services->count > 0) {
+        const struct json_tree *entry = read_or_null(c, keys[--count]);
+        bool is_good = releases->count > 0;
+        struct json_tree *content = make_content(c, &is_good), *changes = undo_entry(c, entry);
+        if (changes->count == 0)
+            continue;
+        struct json_tree *one = doc_add_object(c->arena, releases);
+        doc_set_text(c->arena, one, "action",
+                     json_tree_has(entry, "rolledBackTo") ? "rollback" : "deploy");
+        doc_set_text(c->arena, one, "state",
+                     one == releases->first ? "deploying"
+                     : is_good              ? "succeeded"
+                                            : "failed");
+        doc_set_text(c->arena, one, "deployment", "");
+        json_tree_set(one, "version",
+                      json_tree_new(c->arena, JSON_TREE_NUMBER, strrchr(keys[count], '/') + 1));
+        json_tree_set(one, "restores",
+                      json_tree_copy(c->arena, json_tree_get(entry, "rolledBackTo")));
+        json_tree_set(one, "good", json_tree_new_bool(c->arena, is_good));
+        json_tree_set(one, "changes", changes);
+        if (one != releases->first)
+            json_tree_set(one, "content", content);
+    }
+    return releases;
+}
+
+// Until here, `restores` is a version.
+static void put_releases(struct conversion *c, const struct json_tree *releases)
+{
+    int64_t number = (int64_t)releases->count;
+    JSON_TREE_FOREACH (releases, one) {
+        int64_t target = number - 1;
+        for (const struct json_tree *older = one->next; older != NULL;
+             older = older->next, target--)
+            if (json_tree_integer(older, "version") == json_tree_integer(one, "restores"))
+                break;
+        json_tree_set(one, "restores", json_tree_new_integer(c->arena, target));
+        put_json(c->state,
+                 arena_printf(c->arena, "release%s/%010lld", c->stack, (long long)number--), one);
+    }
+    if (releases->count > 0)
+        put_json(c->state, arena_printf(c->arena, "stack%s", c->stack), doc_object(c->arena));
+}
+
+static int compare_keys(const void *left, const void *right)
+{
+    return strcmp(*(const char *const *)left, *(const char *const *)right);
+}
+
+// `keys` are those of the stack's journal and of its apps.
+static void convert_stack(struct migrating *state, const char *stack, struct buf *keys)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct conversion c = {state, arena, stack, doc_object(arena)};
+    const char **all = (const char **)(void *)keys->data;
+    size_t count = keys->size / sizeof(*all), apps = 0;
+    qsort(all, count, sizeof(*all), compare_keys);
+    for (; apps < count && text_starts_with(all[apps], "app/"); apps++) {
+        struct json_tree *app = read_json(state, arena, all[apps]);
+        if (app != NULL && is_service_of(&c, all[apps] + strlen("app"), app))
+            json_tree_set(c.services, all[apps] + strlen("app"), app);
+    }
+    put_releases(&c, make_releases(&c, all + apps, count - apps));
+    for (size_t i = apps; i < count; i++)
+        migrating_put(state, all[i], NULL, 0);
+}
+
+static void make_format_3(struct migrating *state)
+{
+    struct map groups = MAP_INIT; // id -> struct buf, with keys
+    MAP_FOREACH (&state->records, entry) {
+        if (!text_starts_with(entry->key, "app/") && !text_starts_with(entry->key, JOURNAL "/"))
+            continue;
+        const char *key = arena_strdup(state->arena, entry->key);
+        const char *id = id_parent(state->arena, strchr(key, '/'));
+        if (!map_has(&groups, id))
+            map_put(&groups, id, arena_zalloc(state->arena, sizeof(struct buf)));
+        buf_append(map_get(&groups, id), &key, sizeof(key));
+    }
+    MAP_FOREACH (&groups, entry) {
+        convert_stack(state, entry->key, entry->value);
+        buf_free(entry->value);
+    }
+    map_free(&groups);
+}
+
 static void (*const migrations[])(struct migrating *state) = {
     make_format_2,
+    make_format_3,
 };
 static_assert(FORMAT_FIRST + ARRAY_COUNT(migrations) == SERVICE_FORMAT);
 

@@ -20,6 +20,7 @@
 #include "marathon/instances/instances.h"
 #include "marathon/recovery/inherit.h"
 #include "marathon/recovery/stamp.h"
+#include "marathon/stacks/stacks.h"
 #include "marathon/state/former.h"
 #include "marathon/volumes/reservation.h"
 #include "marathon/volumes/volume.h"
@@ -94,7 +95,8 @@ static const struct stored_kind *const kinds[] = {
     &stored_stray,       // stray/ID: a reservation that no app holds
     &stored_deployment,  // deployment/ID
     &stored_past,        // past/MILLISECONDS: what a change replaced
-    &stored_stack_past,  // stack-past/ID/MILLISECONDS: the same, within that stack
+    &stored_stack,       // stack/ID
+    &stored_release,     // release/ID/NUMBER: of that stack
     &stored_newest,      // newest: no new version is this one, or an earlier one
     &stored_closing,     // closing/AGENT: its drain, or its maintenance window
     &stored_subscribers, // subscribers: the URLs that events are sent to

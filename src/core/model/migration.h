@@ -15,7 +15,7 @@
 #include "base/map.h"
 
 // A state without a number has the first format. The others are the newest ones.
-enum { FORMAT_FIRST = 1, REGISTRY_FORMAT = 2, SERVICE_FORMAT = 2, AGENT_FORMAT = 2 };
+enum { FORMAT_FIRST = 1, REGISTRY_FORMAT = 2, SERVICE_FORMAT = 3, AGENT_FORMAT = 2 };
 
 // The key of the record with the number. By its key, a backup's kind is told.
 #define REGISTRY_FORMAT_KEY "schema"

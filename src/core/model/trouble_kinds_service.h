@@ -257,6 +257,11 @@
     K(APP_SECRET_GONE, "app_secret_gone", WARNING, "app",                                          \
       "{0} still runs with the value of the secret {1}, which was removed.",                       \
       "Set that secret anew and restart the app, or delete the app.", "mesos app info {0}")        \
+    K(RELEASE_FAILED, "release_failed", WARNING, "app",                                            \
+      "Release {1} of the stack {0} has failed, at {2}.",                                          \
+      "The stack's history has the reason, and tells whether it was rolled back. Deploy a "        \
+      "corrected file.",                                                                           \
+      "mesos app versions {0}")                                                                    \
     K(DEPLOYMENT_STUCK, "deployment_stuck", WARNING, "app",                                        \
       "The deployment of {0} is stuck, since {2}. The old ones still serve.",                      \
       "Remove that cause, and it goes on. If it has changed the definition, `mesos app rollback "  \

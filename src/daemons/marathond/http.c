@@ -320,7 +320,7 @@ void http_ask_core(struct marathon_server *server, struct http_request *r, int64
     }
     if (name != NULL)
         repeats_keep(server, request.login, name, &held->answer);
-    if (held->answer.is_provisional && again_later(server, r, waited_ns))
+    if (again_later(server, r, &held->answer, waited_ns))
         free_answer(held);
     else if (is_looking)
         server_answer_read(server, held);

@@ -73,6 +73,7 @@ struct marathon_server {
     struct map subscribers;            // URL -> struct subscriber, with its queue
     struct list shells;                // struct shell: the open ones
     struct group_lookup *group_lookup; // of unix_groups.c; NULL: none is under way
+    struct list awaiting;              // of again.c
     struct list secret_queries;        // of secret_names.c
     struct relays relays;              // sandbox requests that are relayed to the master
     struct look *look;                 // the query about guarantees, while it is in flight
@@ -199,8 +200,11 @@ void look_list_agents(void *ctx); // likewise
 void look_free(struct marathon_server *server);
 
 // ---- again.c ----
-// Has a request with a provisional answer go to http_ask_core. False: it has waited long enough.
-bool again_later(struct marathon_server *server, struct http_request *r, int64_t waited_ns);
+// Has the request go to http_ask_core again, if its answer is provisional or awaits news. Returns
+// false if that answer is to be sent.
+bool again_later(struct marathon_server *server, struct http_request *r,
+                 const struct marathon_answer *answer, int64_t waited_ns);
+void again_wake(void *ctx, const char *key); // the effect `wake`
 
 // ---- nodes.c ----
 void node_query_ask(void *ctx); // for struct marathon_effects

@@ -662,6 +662,7 @@ static struct marathon *make_core(struct marathon_server *server)
                                                     .set_roles = framework_set_roles,
                                                     .add_variables = packages_add_variables,
                                                     .is_heard = is_heard,
+                                                    .wake = again_wake,
                                                     .probe = probe_send,
                                                     .ask_agent = agents_ask,
                                                     .list_tasks = task_list_ask,
@@ -733,6 +734,7 @@ int marathon_server_new(struct env *env, const struct marathon_flags *flags,
     list_init(&server->streams);
     list_init(&server->forwards);
     list_init(&server->shells);
+    list_init(&server->awaiting);
     list_init(&server->secret_queries);
     server->relays.env = env;
     find_names(server);

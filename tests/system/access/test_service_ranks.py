@@ -81,7 +81,7 @@ def make_routes(task, output):
     reads = ["/", "/assets/app.js", "/ui", "/help", "/ping", "/metrics", "/metrics/prometheus", "/mesos_dns/v1/hosts/x", "/members",
              "/leader", "/page/status", "/page/master", "/page/usage", "/page/cluster", "/page/troubles",
              "/page/largest?resource=cpus", "/v2/info", "/v2/leader",
-             "/v2/plugins", "/v2/events", "/v2/apps/bobs/web", "/v2/pods", "/v2/pods::status", "/v2/groups", "/v2/tasks", "/v2/queue",
+             "/v2/plugins", "/v2/events", "/v2/apps/bobs/web", "/v2/pods", "/v2/pods::status", "/v2/groups", "/v2/stacks", "/v2/tasks", "/v2/queue",
              "/v1/queue/partitions",
              "/v1/queue/nodes", "/v1/queue/shares", "/v1/queue/reservations", "/v1/troubles", "/v1/stakes?agent=x",
              "/v2/ingress",

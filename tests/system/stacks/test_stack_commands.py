@@ -102,7 +102,7 @@ def test_a_task_that_its_node_refuses_fails_the_wait(cluster, more):
     master = cluster.start_master()
     cluster.start_agent(master)  # without cgroups
     service = Marathon(cluster, master).start()
-    app = {"id": "a", "cmd": "true", "resourceLimits": {"cpus": 2}, "labels": {"MESOS_STACK": "s"}, **more}
+    app = {"id": "s/a", "cmd": "true", "resourceLimits": {"cpus": 2}, "labels": {"MESOS_STACK": "s"}, **more}
     done = Cli(cluster, master).run(f"app deploy - --wait --watch=1 --service={service.address}", json.dumps(app).encode())
     assert (done.returncode, b"cgroups/cpu" in done.stderr) == (1, True), done.stderr
 
@@ -137,7 +137,7 @@ def test_the_life_of_a_stack(lab):
 
     write(lab, "ann", {".env": "RELEASE=2"})
     deploy(lab, "ann")
-    assert re.findall("current|given up|earlier", lab.mesos("ann", "app", "versions", "shop")) == ["current", "given up", "earlier"]
+    assert re.findall(r"deploy +(\w+) +ann", lab.mesos("ann", "app", "versions", "shop")) == ["succeeded", "failed", "succeeded"]
     assert "/ann/shop/web would replace" in lab.mesos("ann", "app", "rollback", "shop", "--dry-run")
     assert read() == ["1", "2", "new", "sub"]
     lab.mesos("ann", "app", "rollback", "shop", "--wait")
@@ -157,7 +157,7 @@ def test_a_service_without_a_node_fails_the_wait(lab):
 
     assert "the largest agent has 8000. Nothing was changed" in deploy_service("mem_limit: 9g")
     for _ in "new", "unchanged":
-        assert "1 instance finds no place: too little memory is free" in deploy_service("mem_limit: 5g, scale: 2")
+        assert "finds no node: too little memory is free" in deploy_service("mem_limit: 5g, scale: 2")
     lab.mesos("bob", "app", "delete", "large", "--yes", "--wait")
 
 
@@ -222,12 +222,15 @@ def test_a_bind_mount_keeps_its_volume(lab):
     deploy_mounts("./data/db:/db", "--force")
 
 
-def test_a_rollback_deletes_no_other_app(lab):
+def test_a_stack_leaves_the_other_apps_of_its_group_alone(lab):
     write(lab, "bob", {"compose.yaml": "services: {web: {image: plain, scale: 0}}"})
     deploy(lab, "bob", "--stack=mixed")
     other = {"id": "/bob/mixed/other", "cmd": "true", "instances": 0}
     assert lab.run("bob", "mesos", "app", "deploy", "-", "--wait", stdin=json.dumps(other)).returncode == 0
-    assert "has more than the stack" in lab.run("bob", "mesos", "app", "rollback", "mixed").stderr
+    write(lab, "bob", {"compose.yaml": "services: {api: {image: plain, scale: 0}}"})
+    deploy(lab, "bob", "--stack=mixed", "--yes")
+    lab.mesos("bob", "app", "rollback", "mixed", "--wait")
+    lab.mesos("bob", "app", "delete", "mixed", "--yes", "--wait")
     lab.mesos("bob", "app", "info", other["id"])
 
 

@@ -8,6 +8,7 @@ import os
 import pathlib
 import re
 import signal
+import subprocess
 
 import pytest
 
@@ -79,6 +80,9 @@ class Team:
 
     def list_apps(self, stack):
         return json.loads(self.lab.mesos("ann", "app", "info", stack, "-o", "json"))
+
+    def list_outcomes(self):
+        return [(one["action"], one["state"]) for one in json.loads(self.lab.mesos("ann", "app", "versions", "shop", "-o", "json"))]
 
     def list_digests(self):
         return {app["versionInfo"]["imageDigest"] for app in self.list_apps("shop")}
@@ -304,21 +308,63 @@ def test_a_rollback_runs_no_old_migration(team):
 def test_a_repeated_rollback_keeps_its_target(team):
     for release in "one", "two", "three":
         team.deploy(MIGRATED, "--wait", SCHEMA=1, RELEASE=release)
-    two = team.run("versions", "shop", "-q").split()[1]
     team.run("exec", "shop/web", "busybox", "touch", "/state/two")
     team.run("rollback", "shop")
     harness.wait_for(lambda: "Last failure" in team.run("info", "shop/web"), 60, "a crash")
     team.lab.service.kill()
     harness.wait_for(team.lab.service.launch().serves, 30, "mesos-marathon")
     for _ in range(2):
-        assert "Repeating the rollback to " + two in team.run("rollback", "shop")
+        assert "back to release 2 " in team.run("rollback", "shop")
         assert find_release(team)[0] == "two"
 
     team.deploy(MIGRATED, "--wait", SCHEMA=1, RELEASE="four")
-    failed = team.run("versions", "shop", "-q").split()[1]
-    assert f"Skipping {failed}, which was given up" in team.run("rollback", "shop", "--wait")
+    assert "back to release 3 " in team.run("rollback", "shop", "--wait")
     assert find_release(team) == ("three", 1, 1)
     delete_migrated(team)
+
+
+def test_the_cluster_finishes_a_release_whose_command_is_gone_or_replaced(team):
+    def start(release, *flags):
+        return team.lab.popen("ann", "mesos", "app", "deploy", "compose.yaml", "--wait", "--rollback-on-failure", *flags,
+                              environment={"SCHEMA": "1", "RELEASE": release}, stderr=subprocess.PIPE, text=True)
+
+    def await_outcomes(*outcomes):
+        harness.wait_for(lambda: team.list_outcomes()[:len(outcomes)] == list(outcomes), 60, lambda: str(team.list_outcomes()))
+
+    team.deploy(MIGRATED, "--wait", SCHEMA=1, RELEASE="one")
+    with start("bad") as command:
+        await_outcomes(("deploy", "deploying"))
+        command.kill()
+    await_outcomes(("rollback", "succeeded"), ("deploy", "failed"))
+    assert find_release(team) == ("one", 1, 1)
+    harness.wait_for(lambda: "Release 2 of the stack /ann/shop has failed" in team.lab.run("ann", "mesos", "status").stdout, 60, "the problem")
+
+    with start("bad", "--watch=600") as older:
+        await_outcomes(("deploy", "deploying"))
+        team.deploy(MIGRATED, "--wait", "--message=the fix", SCHEMA=1, RELEASE="two")
+        assert "Release 5 has taken its place (deploy by ann: the fix)" in older.communicate()[1]
+    assert (older.returncode, find_release(team)) == (1, ("two", 1, 1))
+    assert "ann.shop_state" in team.run("delete", "shop", "--volumes", status=USAGE)
+    team.run("delete", "shop", "--volumes", "--yes", "--wait")
+    harness.wait_for(lambda: "ann.shop_state" not in team.lab.mesos("ann", "volume", "list"), 30, "the volume's end")
+
+
+def test_a_pull_and_an_edit_leave_a_databases_image_alone(team):
+    text = """name: shop
+services:
+  db: {image: my, init: true, command: sleep 1000, volumes: [rows:/rows]}
+  web: {image: base, init: true, command: sleep 1000, depends_on: [db]}
+volumes: {rows: {}}"""
+    team.push("old")
+    team.deploy(text, "--wait")
+    team.push("new")
+    assert "db has data" in team.deploy(text, "--wait", "--pull")
+    assert team.lab.request("ann", "PATCH", "/v2/apps/ann/shop/db", {"env": {"A": "b"}}, to=team.lab.service).status == 200
+    harness.wait_for(lambda: team.list_outcomes()[0] == ("edit", "succeeded"), 60, "the edit")
+    assert team.read("db", "/release") == ["old"]
+    team.deploy(text, "db", "--wait", "--pull")
+    assert team.read("db", "/release") == ["new"]
+    team.run("delete", "shop", "--volumes", "--yes", "--wait")
 
 
 def test_an_unchanged_worker_may_exit_with_0(team):
@@ -422,7 +468,7 @@ services:
     team.deploy(text + f"\n  added: {{image: base, init: true, command: [sh, -c, '{late}']}}", COMMAND=good + "1")
     await_crash("added")
     team.deploy(text, "--wait", "--yes", COMMAND=good + "2")
-    assert re.findall("current|given up|earlier", team.run("versions", "shop")) == ["current", "given up", "given up", "earlier"]
+    assert [state for _, state in team.list_outcomes()] == ["succeeded", "failed", "failed", "succeeded"]
     team.run("rollback", "shop", "--wait")
     assert team.list_apps("shop")[0]["args"][-1] == good
     team.run("delete", "shop", "--yes", "--wait")
@@ -468,7 +514,7 @@ services:
     assert "has failed" in team.deploy(text, "--wait", "--profile=seed", status=1, COLOUR="red")
     assert "/ann/shop/seed" in team.deploy(text, "--wait", COLOUR="blue")
     assert team.lab.request("ann", "GET", "/v2/deployments", to=team.lab.service).json() == []
-    assert re.findall("current|given up|earlier", team.run("versions", "shop")) == ["current", "given up", "earlier"]
+    assert [state for _, state in team.list_outcomes()] == ["succeeded", "failed", "succeeded"]
     team.run("delete", "shop", "--yes", "--wait")
 
 

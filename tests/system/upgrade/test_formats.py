@@ -56,12 +56,12 @@ def test_no_migration_without_a_copy(cluster, kind):
     daemon, start, path, key = make_state(cluster, kind)
     set_format(path, key, 1)
     before, files = records.read_file(path), {one: one.read_bytes() for one in path.parent.glob(path.name + "*")}
-    path.with_suffix(".before-upgrade-to-2-00000000.db.kIlLeD").touch()  # as a kill leaves it
+    path.with_suffix(f".before-upgrade-to-{3 if kind == "service" else 2}-00000000.db.kIlLeD").touch()  # as a kill leaves it
     start()
     wait_for(lambda: records.read_file(path)[key] != b"1", 20, daemon.read_log)
     daemon.kill()
     copy, = list_copies(path)
-    assert copy.match("*.before-upgrade-to-2-*.db") and records.read_file(copy) == before
+    assert copy.match("*.before-upgrade-to-?-*.db") and records.read_file(copy) == before
 
     # The same state again, while a directory has the name of its copy.
     for one in path.parent.glob(path.name + "*"):

@@ -114,7 +114,7 @@ def test_a_service_in_zookeeper_gets_a_copy_and_goes_back(cluster, master, ensem
     service.start({"XDG_STATE_HOME": str(folder.parent)}).change("POST", "/v2/apps", {"id": "/after", "cmd": "true", "instances": 0}, 201)
     stop()
 
-    copy, = folder.glob("*.before-upgrade-to-2-*.db")
+    copy, = folder.glob("*.before-upgrade-to-3-*.db")
     command_line.Cli(cluster, master)(["group", "restore", "--yes", "--marathon", "--work-dir=%s" % folder, str(copy)])
     service.programs = programs
     service.flags = {**flags, "work_dir": folder, "peers": service.address}

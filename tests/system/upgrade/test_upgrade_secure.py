@@ -151,7 +151,7 @@ def test_a_secure_cluster_is_upgraded_node_by_node(secure, programs):
 
 
 def list_copies(daemons):
-    return [(daemon, path) for daemon in daemons for path in pathlib.Path(daemon.flags["work_dir"]).glob("*.before-upgrade-to-2-*.db")]
+    return [(daemon, path) for daemon in daemons for path in pathlib.Path(daemon.flags["work_dir"]).glob("*.before-upgrade-to-?-*.db")]
 
 
 def go_back(site):

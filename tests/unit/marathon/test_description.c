@@ -90,7 +90,10 @@ static const char *make_target(struct arena *arena, const char *path, const stru
         const char *name = json_tree_text(parameter, "name");
         if (strcmp(call->key, "get") == 0 && !json_tree_is_true(parameter, "required"))
             continue;
-        buf_printf(&target, "%s=%s&", name, strcmp(name, "restart") == 0 ? "true" : "false");
+        buf_printf(&target, "%s=%s&", name,
+                   strcmp(name, "restart") == 0 ? "true"
+                   : strcmp(name, "to") == 0    ? "1"
+                                                : "false");
     }
     return arena_strdup(arena, target.data);
 }
@@ -98,7 +101,7 @@ static const char *make_target(struct arena *arena, const char *path, const stru
 static void add_work(struct world *w)
 {
     static const char *const requests[][2] = {
-        {"/v2/apps", "{\"id\":\"/shop/web\",\"cmd\":\"x\"}"},
+        {"/v2/apps", "{\"id\":\"/shop/web\",\"cmd\":\"x\",\"labels\":{\"MESOS_STACK\":\"shop\"}}"},
         {"/v2/pods", "{\"id\":\"/shop/pod\",\"containers\":[{\"name\":\"c\",\"exec\":{\"command\":"
                      "{\"shell\":\"x\"}}}]}"},
         {"/v1/jobs", "{\"id\":\"report\",\"run\":{\"cmd\":\"x\"}}"},

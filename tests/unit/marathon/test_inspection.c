@@ -702,6 +702,7 @@ static void no_command_of_the_service_starts_or_ends_work(void **state)
                                            "mesos job info run:{0}",
                                            "mesos job logs job:{0} {1}",
                                            "mesos agent rests",
+                                           "mesos app versions {0}",
                                            "mesos node list",
                                            "mesos volume list",
                                            "mesos volume backups {0}",

@@ -17,7 +17,18 @@ static const char *const logins[] = {"zoe", "bob", "ann", "eve"};
 
 #define APP "/v2/apps/bobs/web"
 #define POD "{'id':'/new','containers':[{'name':'c','exec':{'command':{'shell':'x'}}}]}"
+#define STACK                                                                                      \
+    "{'message':'HUSH','apps':[{'id':'web','cmd':'HUSH','user':'bob','cpus':0.1,'labels':{'MESOS_" \
+    "STACK':'stack'}}]}"
 #define FORCE "?force=true"
+
+// With other methods, such a path is the id of another stack.
+#define OTHER_STACK(path)                                                                          \
+    {"PUT", "/v2/stacks/stack/" path, .who = MEMBERS, "{}", 422},                                  \
+        {"DELETE", "/v2/stacks/stack/" path, .who = MEMBERS, NULL, 404}
+#define STACK_ACTION(verb, query)                                                                  \
+    {"POST", "/v2/stacks/stack/" verb query, .who = OWNER},                                        \
+        {"GET", "/v2/stacks/stack/" verb, .who = PEOPLE, NULL, 404}, OTHER_STACK(verb)
 
 // A job with its schedule, below that path.
 #define SCHEDULED(path)                                                                            \
@@ -93,6 +104,19 @@ static const struct row {
     {"GET", "/v2/groups/bobs/apps", .who = PEOPLE},
     {"GET", "/v2/groups/bobs/versions", .who = PEOPLE},
     {"GET", "/v2/groups/bobs/versions/$VERSION", .who = PEOPLE},
+
+    {"GET", "/v2/stacks", .who = PEOPLE},
+    {"GET", "/v2/stacks/stack", .who = PEOPLE},
+    {"PUT", "/v2/stacks/stack", .who = OWNER, STACK},
+    {"DELETE", "/v2/stacks/stack", .who = OWNER},
+    STACK_ACTION("rollback", "?to=1"),
+    STACK_ACTION("restart", FORCE),
+    STACK_ACTION("stop", ""),
+    STACK_ACTION("start", ""),
+    {"GET", "/v2/stacks/stack/releases/1", .who = PEOPLE},
+    {"GET", "/v2/stacks/stack/services/web", .who = OWNER},
+    OTHER_STACK("releases/1"),
+    OTHER_STACK("services/web"),
 
     {"GET", "/v2/tasks", .who = PEOPLE},
     {"POST", "/v2/tasks/delete", .who = OWNER, "{'ids':['$TASK']}"},
@@ -200,6 +224,7 @@ static void open_scene(struct world *w, void **state)
     open_cluster(w, state);
     add_others_work(w);
     as(w, "bob", "POST", "/v2/apps", "{'id':'/waits','cmd':'HUSH','cpus':100}", 201, "");
+    as(w, "bob", "PUT", "/v2/stacks/stack", STACK, 200, "");
     world_pass(w, 1);
     const char *const values[] = {
         world_task(w, "/bobs/web", 0)->id,

@@ -338,58 +338,12 @@ static void test_a_crash_loop_leaves_the_ended_tasks_of_earlier_versions(void **
     world_close(w);
 }
 
-static void change_often(struct world *w, const char *path, const char *field)
-{
-    for (int i = 0; i < 55; i++) {
-        expect_answer(w, "PUT", path, FORMAT(w, "{'%s':%d}", field, 2 + i % 2), 200, "");
-        world_pass(w, 1);
-    }
-}
-
-static size_t count_history(const struct world *w)
-{
-    size_t count = 0;
-    MAP_FOREACH (&w->stored, entry)
-        count += text_starts_with(entry->key, "stack-past/");
-    return count;
-}
-
-static void test_only_its_own_deploys_expire_a_stacks_history(void **state)
-{
-    struct world world, *w = &world;
-    open_world(w, 2, state);
-    expect_answer(w, "PUT", "/v2/apps/other", "{'cmd':'x','instances':0}", 201, "");
-    expect_answer(w, "PUT", "/v2/groups/s",
-                  "{'apps':[{'id':'web','cmd':'good'," SERVICE "},{'id':'old','cmd':'x'," SERVICE
-                  "}]}",
-                  200, "");
-    AUTO_FREE char *rollback = mem_printf("{'version':'%s'}", json_tree_text(w->json, "version"));
-    change_often(w, "/v2/apps/other?force=true", "disk");
-    deploy(w, 1, 2);
-    change_often(w, "/v2/apps/s/web?force=true", "instances");
-    world_crash(w);
-    expect_answer(w, "PUT", "/v2/groups/s?force=true", rollback, 200, "");
-    expect_answer(w, "GET", "/v2/apps/s/web", "", 200, "good");
-    expect_answer(w, "GET", "/v2/apps/s/old", "", 200, "");
-    expect_answer(w, "GET", "/v2/apps/s/db", "", 404, "");
-    expect_answer(w, "GET", "/v2/groups/s/versions", "", 200, "");
-    assert_int_equal(w->json->count, 3);
-
-    change_often(w, "/v2/apps/s/web?force=true", "disk");
-    assert_int_equal(count_history(w), 50);
-    expect_answer(w, "PUT", "/v2/groups/s?force=true", "{'apps':[]}", 200, "");
-    world_pass(w, 1);
-    assert_int_equal(count_history(w), 0);
-    world_close(w);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_stop_goes_backwards_and_keeps_the_numbers),
         cmocka_unit_test(test_a_step_runs_once_and_its_failure_stops_the_rest),
         cmocka_unit_test(test_a_second_deploy_keeps_the_order_of_the_first),
-        cmocka_unit_test(test_only_its_own_deploys_expire_a_stacks_history),
         cmocka_unit_test(test_jobs_are_killed_before_apps),
         cmocka_unit_test(test_an_owners_limit_holds),
         cmocka_unit_test(test_a_volume_is_created_beside_another),

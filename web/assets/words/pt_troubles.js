@@ -274,6 +274,8 @@ export default {
     'Defina esse segredo de novo e reinicie o app, ou exclua o app.'],
   app_barred: ['{0} ainda roda, mas não inicia nenhuma instância, porque seu usuário foi removido ou perdeu a permissão.',
     'Torne esse usuário membro de novo, ou exclua o app. Para mantê-lo, implante-o sem o rótulo MESOS_MEMBER.'],
+  release_failed: ['A versão {1} da stack {0} falhou, em {2}.',
+    'O histórico da stack tem o motivo e diz se ela foi revertida. Implante um arquivo corrigido.'],
   deployment_stuck: ['A implantação de {0} travou, porque {2}. As antigas continuam atendendo.',
     'Elimine essa causa, e ela continua. Se ela mudou a definição, `mesos app rollback --force` volta atrás e encerra as novas instâncias.'],
   deployment_not_ending: ['A implantação de {0} travou, porque uma instância antiga não termina.',

@@ -17,6 +17,7 @@
 #include "marathon/cron/jobs.h"
 #include "marathon/ingress/ingress.h"
 #include "marathon/recovery/loss.h"
+#include "marathon/stacks/stacks.h"
 #include "marathon/volumes/volume.h"
 #include "proto/marathon_answers.shape.h"
 #include "proto/marathon_job_answers.shape.h"
@@ -44,6 +45,9 @@
     "{\"id\":\"/shop/pod\",\"containers\":[{\"name\":\"main\",\"exec\":{\"command\":"              \
     "{\"shell\":\"exec sleep 1000\"}}}]}"
 #define GROUP "{\"id\":\"/shop\",\"apps\":[" APP "]}"
+#define STACK                                                                                      \
+    "{\"apps\":[{\"id\":\"web\",\"cmd\":\"exec sleep "                                             \
+    "1000\",\"labels\":{\"MESOS_STACK\":\"shop\"}}]}"
 #define SCHEDULE "{\"id\":\"nightly\",\"cron\":\"30 2 * * *\"}"
 #define JOB "{\"id\":\"report\",\"run\":{\"cmd\":\"date\",\"cpus\":0.1,\"mem\":32}}"
 #define SCHEDULED_JOB "{\"id\":\"report\",\"run\":{\"cmd\":\"date\"},\"schedules\":[" SCHEDULE "]}"
@@ -168,6 +172,38 @@ const struct route marathon_routes[] = {
                  "Lists the versions of a group.", ANSWER(texts)},
                 {"getGroupVersion", "GET", "/v2/groups/{groupId}/versions/{version}",
                  "Shows a version of a group.", ANSWER(group_version), .errors = "422"})},
+
+    {"/v2/stacks", "Not in Marathon. The services of Compose files, and their releases.",
+     FOR_OWNERS, .handler = rest_stacks, .has_narrower_paths = true, .has_versions = true,
+     PARAMETERS({PARAMETERS_OF_DEFINITIONS, .method = "PUT"},
+                {"plan dryRun volumes", .method = "DELETE"}, {.names = "plan dryRun to"}),
+     .section = "groups",
+     OPERATIONS(
+         {"listStacks", "GET", "/v2/stacks", "Lists the stacks, each with its newest release.",
+          ANSWER(stacks)},
+         {"getStack", "GET", "/v2/stacks/{stackId}", "Shows a stack with its releases.",
+          ANSWER(stack)},
+         {"deployStack", "PUT", "/v2/stacks/{stackId}",
+          "Releases these services. With `force`, it does not wait for a one-time step.",
+          ANSWER(stack_change), BODY(stack_deploy, STACK), DEPLOYS},
+         {"deleteStack", "DELETE", "/v2/stacks/{stackId}",
+          "Deletes a stack's services, dependents first, and its history.", ANSWER(stack_change),
+          DEPLOYS},
+         {"rollBackStack", "POST", "/v2/stacks/{stackId}/rollback",
+          "Returns to the last good release that differs.", ANSWER(stack_change), DEPLOYS},
+         {"restartStack", "POST", "/v2/stacks/{stackId}/restart",
+          "Replaces all instances, with the same images, and repeats the one-time steps.",
+          ANSWER(stack_change), DEPLOYS, .ignores = "to"},
+         {"stopStack", "POST", "/v2/stacks/{stackId}/stop", "Stops the services, dependents first.",
+          ANSWER(stack_change), DEPLOYS, .ignores = "to"},
+         {"startStack", "POST", "/v2/stacks/{stackId}/start",
+          "Gives the services their numbers from before a stop.", ANSWER(stack_change), DEPLOYS,
+          .ignores = "to"},
+         {"getRelease", "GET", "/v2/stacks/{stackId}/releases/{release}",
+          "Shows a release, or waits for its next state.", ANSWER(release), QUERY(release_query)},
+         {"judgeService", "GET", "/v2/stacks/{stackId}/services/{service}",
+          "Tells whether a change of one service has succeeded, by the rules of a release.",
+          ANSWER(service_verdict), QUERY(service_query)})},
 
     {"/v2/tasks", "All tasks.", FOR_OWNERS, .handler = rest_tasks, .verbs = " ",
      PARAMETERS({.names = "scale wipe"}), .section = "tasks",

@@ -184,61 +184,27 @@ bool app_limits_check(const struct marathon *m, struct change_set *set,
 
 // ---- earlier versions ----
 
-// The earlier versions of an app, or the journal of a stack.
-struct archive {
-    struct app *app;     // or NULL
-    const char *stack;   // or NULL
-    int64_t replaced_at; // when its oldest version ceased to be current; INT64_MAX: it has none
-};
-
-static void date_archive(const struct marathon *m, struct archive *a)
+// Drops the versions that were replaced longest ago, so that the last changes can be rolled back.
+static void trim_history(struct marathon *m, const struct change_set *set)
 {
-    if (a->app == NULL)
-        a->replaced_at = history_date_stack(m, a->stack);
-    else
-        a->replaced_at = a->app->version_count > 1 ? a->app->versions[1].time : INT64_MAX;
-}
-
-// Lists the owner's archives, and returns their bytes.
-static int64_t list_archives(const struct marathon *m, const struct change_set *set,
-                             struct archive *archives, size_t *count)
-{
-    struct map stacks = MAP_INIT;
-    size_t size = 0;
+    AUTO_FREE struct app **own = mem_calloc(m->apps->by_id.count + 1, sizeof(*own));
+    size_t count = 0;
+    int64_t excess = -m->limits->most[LIMIT_HISTORY];
     MAP_FOREACH (&m->apps->by_id, entry) {
         struct app *app = entry->value;
         if (!text_is_equal(app_user(app), set->owner))
             continue;
-        archives[(*count)++].app = app;
+        own[count++] = app;
         for (size_t i = 0; i + 1 < app->version_count; i++)
-            size += strlen(app->versions[i].text);
-        const char *stack = id_parent(set->arena, app->id);
-        if (strcmp(stack, "/") != 0 && map_put(&stacks, stack, app) == NULL) {
-            archives[(*count)++].stack = stack;
-            size += history_measure_stack(m, stack);
-        }
+            excess += (int64_t)strlen(app->versions[i].text);
     }
-    map_free(&stacks);
-    return (int64_t)size;
-}
-
-// Drops the versions that were replaced longest ago, so that the last changes can be rolled back.
-static void trim_history(struct marathon *m, const struct change_set *set)
-{
-    AUTO_FREE struct archive *archives =
-        mem_calloc(2 * m->apps->by_id.count + 1, sizeof(*archives));
-    size_t count = 0;
-    int64_t excess = list_archives(m, set, archives, &count) - m->limits->most[LIMIT_HISTORY];
-    for (size_t i = 0; excess > 0 && i < count; i++)
-        date_archive(m, &archives[i]);
     while (excess > 0) {
-        struct archive *oldest = archives;
-        for (size_t i = 1; i < count; i++)
-            if (archives[i].replaced_at < oldest->replaced_at)
-                oldest = &archives[i];
-        excess -= (int64_t)(oldest->app != NULL ? app_drop_version(oldest->app, 0)
-                                                : history_shorten_stack(m, oldest->stack));
-        date_archive(m, oldest);
+        struct app *oldest = NULL;
+        for (size_t i = 0; i < count; i++)
+            if (own[i]->version_count > 1 &&
+                (oldest == NULL || own[i]->versions[1].time < oldest->versions[1].time))
+                oldest = own[i];
+        excess -= (int64_t)app_drop_version(oldest, 0);
     }
 }
 

@@ -18,6 +18,7 @@ static void free_deployed(struct app *app)
 {
     struct deployed *own = deployed(app);
     struct marathon *m = app->marathon;
+    m->apps->listener->on_freed(app);
     map_remove(&m->apps->by_id, app->id);
     names_remove(app);
     marathon_note_role(m, app->current.spec.role);
@@ -40,6 +41,7 @@ static void settle(struct app *app)
     own->watch.is_well = false;
     app_settle(app->marathon, app);
     former_settle(app);
+    app->marathon->apps->listener->on_app(app);
     if (own->change != NULL)
         deployment_touch(app->marathon, own->change);
     if (own->scaling != NULL)

@@ -57,8 +57,7 @@ void rest_drains(struct rest_call *c);
 void rest_subscribers(struct rest_call *c);
 
 // ---- what it stores ----
-extern const struct stored_kind stored_app, stored_group, stored_deployment, stored_past,
-    stored_stack_past;
+extern const struct stored_kind stored_app, stored_group, stored_deployment, stored_past;
 extern const struct stored_kind stored_newest;
 extern const struct stored_kind stored_subscribers;
 

@@ -3,6 +3,7 @@
 #include "marathon/apps/census.h"
 
 #include "marathon/agents/closing.h"
+#include "marathon/apps/deployment.h"
 #include "marathon/apps/former.h"
 #include "marathon/definition/rollout.h"
 
@@ -57,7 +58,9 @@ int64_t instance_trial_left_ms(const struct instance *i, const struct version *v
     if (instance_proof_left_ms(i) > 0)
         return instance_proof_left_ms(i);
     // The trial goes on until the master has answered, since the task may have crashed.
-    return trial > 0 && (!m->is_subscribed || i->is_unanswered) ? LOOK_AGAIN_MS : 0;
+    // It also lasts as long as that of the services that this one may depend on.
+    bool is_ahead = own->change != NULL && WIRE_GET(own->change->action, is_ahead);
+    return trial > 0 && (!m->is_subscribed || i->is_unanswered || is_ahead) ? LOOK_AGAIN_MS : 0;
 }
 
 // Uses the counters instead of walking the list, because most apps need no change.

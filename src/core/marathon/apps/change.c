@@ -338,22 +338,12 @@ static void define(struct marathon *m, const struct deployment *d, struct change
     if (change->type != PLAN_SCALE)
         event_checks(m, app, had_checks);
     group_add(m, id_parent(arena, change->id));
+    m->apps->listener->on_app(app);
 }
 
 static bool is_service(const Marathon__App *definition)
 {
     return definition != NULL && definition_is_of_stack(definition);
-}
-
-static bool removes_service(const struct marathon *m, const struct change_set *set)
-{
-    for (size_t i = 0; i < set->count; i++) {
-        const struct app *app = app_find(m, set->changes[i].id);
-        if (app != NULL && is_service(app->current.definition) &&
-            !is_service(set->changes[i].definition))
-            return true;
-    }
-    return false;
 }
 
 static bool has_succeeded(const struct app *app)
@@ -365,8 +355,6 @@ bool change_is_unfinished(const struct marathon *m, const char *id, const char *
                           struct arena *arena)
 {
     const struct app *app = app_find(m, id);
-    if (text_starts_with(stored, UNFINISHED_MARK))
-        return true;
     if (app == NULL || !is_service(app->current.definition))
         return false;
     int64_t version = json_tree_integer(doc_parse(arena, stored), "version");
@@ -375,21 +363,8 @@ bool change_is_unfinished(const struct marathon *m, const char *id, const char *
         change != NULL && (deployed(app)->plan == PLAN_NONE || !change->action->is_done);
     if (version == app->current.time && (is_pending || !has_succeeded(app)))
         return true;
-    const struct kept_version *kept = app_version_find(app, version); // 0.5.0 marked only these
+    const struct kept_version *kept = app_version_find(app, version);
     return kept != NULL && version_is_unfinished(kept);
-}
-
-// Call before a service's definition is replaced or deleted. The app's versions end with the app,
-// so the text for the stack's history gets the mark of a release that was given up too.
-static void note_outcome(struct app *app, char **stored)
-{
-    if (!has_succeeded(app))
-        app_mark_unfinished(app, app->current.configured_at);
-    const struct kept_version *kept = app_version_find(app, app->current.time);
-    if (kept == NULL || !version_is_unfinished(kept))
-        return;
-    AUTO_FREE char *plain = *stored;
-    *stored = mem_printf(UNFINISHED_MARK "%s", plain + 1);
 }
 
 static void make_change(struct marathon *m, struct deployment *d, struct change *change)
@@ -398,8 +373,6 @@ static void make_change(struct marathon *m, struct deployment *d, struct change 
     bool was_there = app != NULL && !app->is_removed;
     AUTO_FREE char *before = was_there ? app_store(app) : NULL;
     bool is_scaling = was_there && change->definition != NULL && !change->sets_definition;
-    if (is_service(change->definition) && !is_scaling)
-        history_open_stack(m, change->id);
     d->changed[d->changed_count++] = (struct changed_app){
         .id = mem_strdup(change->id),
         .deployment = d,
@@ -413,9 +386,9 @@ static void make_change(struct marathon *m, struct deployment *d, struct change 
         make_way(m, app, change);
         mem_free(TAKE_PTR(deployed(app)->undone));
     }
-    if (was_there && !is_scaling && is_service(app->current.definition))
-        note_outcome(app, &before);
-    history_note(m, change->id, before, is_scaling ? HISTORY_SCALING : HISTORY_APP);
+    if (was_there && !is_scaling && is_service(app->current.definition) && !has_succeeded(app))
+        app_mark_unfinished(app, app->current.configured_at);
+    history_note(m, change->id, before, HISTORY_APP);
     marathon_keep(m, &stored_app, change->id);
     if (change->definition != NULL) {
         define(m, d, change);
@@ -494,12 +467,10 @@ bool change_make(struct marathon *m, struct change_set *set, struct marathon_ans
         deployment_cancel(m, TAKE_PTR(set->undone));
     if (set->is_stop)
         stop_note_numbers(m, set);
-    bool may_end_stack = removes_service(m, set);
+    m->apps->listener->on_change(m, set, d);
     for (size_t i = 0; i < set->count; i++)
         if (set->changes[i].type != PLAN_NONE)
             make_change(m, d, &set->changes[i]);
-    if (may_end_stack)
-        history_prune_stacks(m);
     if (has_hosts)
         ingress_follow_apps(m);
     if (set->replaces_groups)

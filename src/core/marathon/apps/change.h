@@ -33,6 +33,8 @@ struct change_set {
     size_t count;
     const struct map *groups; // groups to create: id -> dependencies, a JSON list; or NULL
     const char *member;       // the Unix account of the member who asks; NULL: no member does
+    const char *author;       // the login that asks; NULL: none
+    struct release *release;  // that makes the change (stacks/); NULL: none does
     bool is_forced;
     bool is_stop;              // see stop.c; each change has a definition
     bool is_dry;               // only report the steps

@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "marathon/apps/autoscale.h"
 #include "marathon/apps/deployment.h"
+#include "marathon/instances/digests.h"
 #include "marathon/names/names.h"
 
 // ---- life cycle ----
@@ -78,6 +79,19 @@ void app_note_once(struct app *app, const char *text)
 {
     if (deployed(app)->undone == NULL || strstr(deployed(app)->undone, text) == NULL)
         app_note_undone(app, "%s", text);
+}
+
+bool app_has_left_digest(const struct app *app, const char *digest)
+{
+    const char *present = app_digest(app, app->current.configured_at);
+    bool had_present = false;
+    for (size_t at = 0; at < app->version_count && !text_is_equal(digest, present); at++) {
+        const char *own = app_digest(app, version_read_configured(&app->versions[at]));
+        if (had_present && text_is_equal(own, digest))
+            return true;
+        had_present |= own != NULL && text_is_equal(own, present);
+    }
+    return false;
 }
 
 // ---- what deployments do to it ----

@@ -12,11 +12,28 @@
 #include "marathon/apps/schedule.h"
 #include "marathon/apps/watch.h"
 
+struct change_set;
+struct deployment;
 struct launch;
 
 enum plan_type { PLAN_NONE, PLAN_STOP, PLAN_START, PLAN_SCALE, PLAN_RESTART };
 
+// What stacks/ hears of the apps.
+struct change_listener {
+    // Is called before the first of the changes is made.
+    void (*on_change)(struct marathon *m, const struct change_set *set, const struct deployment *d);
+    void (*on_app)(struct app *app); // it was defined, or settled
+    void (*on_freed)(struct app *app);
+    // A stack's releases are versions of its group, too. Adds those before that time, newest first.
+    void (*list_versions)(const struct marathon *m, const char *id, int64_t before,
+                          struct json_tree *versions, struct arena *arena);
+    // Returns the stored apps of such a version as a JSON object, by their ids; or NULL.
+    const char *(*find_content)(const struct marathon *m, const char *id, int64_t version,
+                                struct arena *arena);
+};
+
 struct apps {
+    const struct change_listener *listener;
     const struct owner *owner; // of each of them
     struct map by_id;          // struct app
     struct map groups;         // id -> struct app_group; without "/", which always exists
@@ -79,6 +96,8 @@ bool changed_is_held(const struct changed_app *changed);
 // Returns whether a deployment is starting or replacing the app's instances, or has yet to set
 // their number. A paused one does neither.
 bool app_is_changing(const struct app *app);
+// Whether the app has had that digest, and has returned to its present one.
+bool app_has_left_digest(const struct app *app, const char *digest);
 const char *plan_name(enum plan_type type);
 
 // ---- apps_restore.c ----

@@ -2,11 +2,15 @@
 //
 // Runs a deployment, step by step. The new definitions are stored at once (change.c), but an app
 // keeps its tasks until its step begins. settle.c decides which instances start and stop.
+//
+// A step begins when the former one is done, or when that lacks only the trial of a stack's new
+// instances. So the trials of a release run side by side.
 
 #include "marathon/apps/deployment.h"
 
 #include <stdio.h>
 
+#include "marathon/apps/census.h"
 #include "marathon/apps/settle.h"
 #include "marathon/apps/show.h"
 #include "marathon/apps/steps.h"
@@ -233,12 +237,41 @@ static bool is_finished(struct marathon *m, struct deployment *d, struct plan_ac
                            !steps_pause(m, d, action));
 }
 
-// Returns whether all actions of the step are done.
-static bool look_at_actions(struct marathon *m, struct deployment *d)
+// Whether the unfinished action's new instances are all ready, and none has crashed.
+static bool lacks_only_trial(const struct marathon *m, const struct plan_action *action)
 {
-    struct step *step = &d->steps[d->current];
+    const struct app *app = app_find(m, action->app_id);
+    if (app == NULL || action->type != PLAN_RESTART || action->limit_ms != 0 ||
+        !changed_is_held(action->changed) || !definition_is_of_stack(app->current.definition) ||
+        app->current.spec.is_daemon || app->current.spec.instances == 0 || steps_remain(app) ||
+        deployed(app)->watch.failed_release == app->current.configured_at)
+        return false;
+    size_t ready = 0;
+    LIST_FOREACH (&app->instances, struct instance, in_app, i)
+        ready += instance_is_ready(i) && !instance_is_outdated(i);
+    return ready >= app->current.spec.instances;
+}
+
+// Marks the actions that follow one whose app is on trial. Returns whether any such app is.
+static bool mark_ahead(struct marathon *m, const struct step *step, bool is_ahead)
+{
+    bool has_trial = is_ahead;
+    for (struct plan_action *one = step->actions; one < step->actions + step->count; one++) {
+        struct app *app =
+            !one->is_done && changed_is_held(one->changed) ? app_find(m, one->app_id) : NULL;
+        if (app != NULL && one->is_ahead != is_ahead)
+            app_touch(app);
+        one->is_ahead = is_ahead;
+        has_trial = has_trial || (app != NULL && definition_is_of_stack(app->current.definition) &&
+                                  app_census(app).fresh_ready < app->current.spec.instances);
+    }
+    return has_trial;
+}
+
+// Returns whether all actions of the step are done.
+static bool look_at_actions(struct marathon *m, struct deployment *d, struct step *step)
+{
     bool is_done = true, has_moved = false;
-    d->is_gated = false;
     for (size_t i = 0; i < step->count; i++) {
         struct plan_action *action = &step->actions[i];
         if (action->is_done)
@@ -262,10 +295,26 @@ static bool look_at_actions(struct marathon *m, struct deployment *d)
     return is_done;
 }
 
+// Returns whether the next step may begin, or after the last one, whether all are done.
+static bool look_at_steps(struct marathon *m, struct deployment *d)
+{
+    bool may_go_on = true, has_trial = false;
+    d->is_gated = false;
+    for (struct step *step = d->steps; step <= &d->steps[d->current]; step++) {
+        has_trial = mark_ahead(m, step, has_trial);
+        if (look_at_actions(m, d, step))
+            continue;
+        for (size_t i = 0; i < step->count && may_go_on; i++)
+            may_go_on = step->actions[i].is_done ||
+                        (d->current + 1 < d->step_count && lacks_only_trial(m, &step->actions[i]));
+    }
+    return may_go_on;
+}
+
 void deployment_advance(struct marathon *m, struct deployment *d)
 {
     while (d->current < d->step_count) {
-        if (!look_at_actions(m, d)) {
+        if (!look_at_steps(m, d)) {
             steps_watch(m, d);
             return;
         }

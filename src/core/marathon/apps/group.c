@@ -48,6 +48,14 @@ void group_remove(struct marathon *m, const char *id)
             group_drop(m, entry->value);
 }
 
+void group_drop_if_empty(struct marathon *m, const char *id)
+{
+    struct group_changes changes = {0};
+    map_put(&changes.created, id, m);
+    group_take_back(m, &changes);
+    map_free(&changes.created);
+}
+
 void group_drop_replaced(struct marathon *m)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);

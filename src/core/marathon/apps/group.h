@@ -17,6 +17,7 @@ struct app_group {
 struct app_group *group_add(struct marathon *m, const char *id); // adds its ancestors, too
 void group_remove(struct marathon *m, const char *id);           // removes its subgroups, too
 void group_drop(struct marathon *m, struct app_group *group);    // removes only this group
+void group_drop_if_empty(struct marathon *m, const char *id);
 void group_drop_replaced(struct marathon *m); // drops the groups at or below an app's id
 // Sets `enforceRole` of a top-level group: new apps in the group must have its name as their role.
 void group_enforce_role(struct marathon *m, const char *id, bool is_on);
@@ -32,28 +33,17 @@ void group_take_back(struct marathon *m, const struct group_changes *changes);
 bool group_exists(const struct marathon *m, const char *id);
 
 // ---- history.c ----
-enum history_change { HISTORY_GROUP, HISTORY_APP, HISTORY_SCALING };
+enum history_change { HISTORY_GROUP, HISTORY_APP };
 // Records what an app or a group was before the newest change.
 void history_note(struct marathon *m, const char *id, const char *before,
                   enum history_change change);
-// Gives the group of that service its own history, unless it has that already.
-void history_open_stack(struct marathon *m, const char *service_id);
-// Records that the newest change has returned the group `id` to the version `target`.
-void history_note_rollback(struct marathon *m, const char *id, int64_t target);
-void history_prune_stacks(struct marathon *m); // drops the history of each stack without services
-// These three take the id of any group. One that is no stack has an empty history.
-size_t history_measure_stack(const struct marathon *m, const char *id); // in bytes
-// Returns when its oldest version was replaced, or INT64_MAX if it has no version.
-int64_t history_date_stack(const struct marathon *m, const char *id);
-size_t history_shorten_stack(struct marathon *m, const char *id); // drops that; returns its bytes
 void history_begin(struct marathon *m);
 void history_free(struct marathon *m);
 void show_versions(const struct marathon *m, const char *group, int64_t present,
                    struct json_writer *w); // a list
 struct former_state {
-    struct map apps;        // id -> as it is stored
-    struct map groups;      // id -> its dependencies, as JSON
-    int64_t rolled_back_to; // the version that this version restored; 0: it is no rollback
+    struct map apps;   // id -> as it is stored
+    struct map groups; // id -> its dependencies, as JSON
 };
 // Rebuilds a group's contents as they were after that change. Returns false for an unknown version.
 bool history_find(const struct marathon *m, const char *group, int64_t version, struct arena *arena,

@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The history of apps and groups. Each change is stored with what it replaced. An earlier state is
-// rebuilt from the current one by undoing the later changes, newest first.
-//
-// The cluster's journal has the last changes to any app. Each stack also has its own journal, for
-// as long as it has a service. That journal omits scaling, which a rollback does not undo.
+// rebuilt from the current one by undoing the later changes, newest first. The releases of a
+// stack reach further back.
 
 #include <stdlib.h>
 #include <string.h>
@@ -22,23 +20,14 @@ struct past_item {
 
 struct past {
     int64_t version; // of the change
-    int64_t
-        rolled_back_to; // the version that this change of a stack restored; 0: it is no rollback
     size_t count, capacity;
-    size_t size; // of the items' texts
     struct past_item *items;
 };
 
-struct journal {
-    char *stack; // the id of its group; NULL: the cluster's journal
+struct history {
     size_t count;
     struct past *past; // the oldest first
     struct map groups; // those that the newest entry has recorded
-};
-
-struct history {
-    struct journal cluster;
-    struct map stacks; // the id of a group -> struct journal
 };
 
 void history_begin(struct marathon *m)
@@ -55,29 +44,19 @@ static void free_past(struct past *past)
     mem_free(past->items);
 }
 
-static void clear_journal(struct journal *h)
+void history_free(struct marathon *m)
 {
+    struct history *h = m->history;
     for (size_t i = 0; i < h->count; i++)
         free_past(&h->past[i]);
     mem_free(h->past);
-    mem_free(h->stack);
     map_free(&h->groups);
 }
 
-void history_free(struct marathon *m)
+// Returns NULL if the history lacks that change.
+static const struct past *find_past(const struct history *h, int64_t version)
 {
-    clear_journal(&m->history->cluster);
-    MAP_FOREACH (&m->history->stacks, entry) {
-        clear_journal(entry->value);
-        mem_free(entry->value);
-    }
-    map_free(&m->history->stacks);
-}
-
-// Returns NULL if the journal, which may be NULL, lacks that change.
-static const struct past *find_past(const struct journal *h, int64_t version)
-{
-    for (size_t i = 0; h != NULL && i < h->count; i++)
+    for (size_t i = 0; i < h->count; i++)
         if (h->past[i].version == version)
             return &h->past[i];
     return NULL;
@@ -85,21 +64,20 @@ static const struct past *find_past(const struct journal *h, int64_t version)
 
 // ---- recording ----
 
-static void keep(struct marathon *m, const struct journal *h, int64_t version)
+static void keep(struct marathon *m, int64_t version)
 {
-    AUTO_FREE char *key = h->stack != NULL ? mem_printf("%s/%lld", h->stack, (long long)version)
-                                           : mem_printf("%lld", (long long)version);
-    marathon_keep(m, h->stack != NULL ? &stored_stack_past : &stored_past, key);
+    AUTO_FREE char *key = mem_printf("%lld", (long long)version);
+    marathon_keep(m, &stored_past, key);
 }
 
-static void drop_oldest(struct marathon *m, struct journal *h)
+static void drop_oldest(struct marathon *m, struct history *h)
 {
-    keep(m, h, h->past[0].version);
+    keep(m, h->past[0].version);
     free_past(&h->past[0]);
     memmove(h->past, h->past + 1, --h->count * sizeof(*h->past));
 }
 
-static struct past *add(struct marathon *m, struct journal *h, int64_t version)
+static struct past *add(struct marathon *m, struct history *h, int64_t version)
 {
     if (h->count > 0 && h->past[h->count - 1].version == version)
         return &h->past[h->count - 1];
@@ -117,7 +95,6 @@ static void add_item(struct past *past, const char *id, const char *before, bool
         past->capacity = 2 * past->capacity + 4;
         past->items = mem_realloc_array(past->items, past->capacity, sizeof(*past->items));
     }
-    past->size += strlen(id) + (before != NULL ? strlen(before) : 0);
     past->items[past->count++] = (struct past_item){
         .id = mem_strdup(id),
         .before = mem_strdup(before),
@@ -125,14 +102,14 @@ static void add_item(struct past *past, const char *id, const char *before, bool
     };
 }
 
-static void record_in(struct marathon *m, struct journal *h, const char *id, const char *before,
+static void record_in(struct marathon *m, struct history *h, const char *id, const char *before,
                       enum history_change change)
 {
     struct past *past = add(m, h, m->last_version);
     if (change == HISTORY_GROUP && map_put(&h->groups, id, m) != NULL)
         return; // this change has recorded the group already
     add_item(past, id, before, change == HISTORY_GROUP);
-    keep(m, h, past->version);
+    keep(m, past->version);
 }
 
 void history_note(struct marathon *m, const char *id, const char *before,
@@ -140,92 +117,15 @@ void history_note(struct marathon *m, const char *id, const char *before,
 {
     if (!m->is_recovered)
         return; // loading the state is not a change
-    record_in(m, &m->history->cluster, id, before, change);
+    record_in(m, m->history, id, before, change);
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     for (const char *at = id; strcmp(at, "/") != 0; at = id_parent(arena, at)) {
-        struct journal *own = map_get(&m->history->stacks, at);
-        if (own != NULL && change != HISTORY_SCALING)
-            record_in(m, own, id, before, change);
         struct app_group *group = map_get(&m->apps->groups, at);
         if (group == NULL || group->version == m->last_version)
             continue;
         group->version = m->last_version;
         marathon_keep(m, &stored_group, at);
     }
-}
-
-// ---- the journals of stacks ----
-
-// `path` is the stack's id, a slash, and a service's name or a version.
-static struct journal *open_journal(struct marathon *m, const char *path)
-{
-    AUTO_FREE char *stack = mem_strndup(path, (size_t)(strrchr(path, '/') - path));
-    struct journal *h = map_get(&m->history->stacks, stack);
-    if (h == NULL) {
-        h = mem_zalloc(sizeof(*h));
-        h->stack = TAKE_PTR(stack);
-        map_put(&m->history->stacks, h->stack, h);
-    }
-    return h;
-}
-
-void history_open_stack(struct marathon *m, const char *service_id)
-{
-    open_journal(m, service_id);
-}
-
-void history_note_rollback(struct marathon *m, const char *id, int64_t target)
-{
-    struct journal *h = map_get(&m->history->stacks, id);
-    if (find_past(h, m->last_version) == NULL)
-        return; // the group is no stack, or the rollback has changed nothing
-    h->past[h->count - 1].rolled_back_to = target;
-    keep(m, h, m->last_version);
-}
-
-void history_prune_stacks(struct marathon *m)
-{
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    struct map used = MAP_INIT;
-    MAP_FOREACH (&m->apps->by_id, entry) {
-        const struct app *app = entry->value;
-        if (!app->is_removed && definition_is_of_stack(app->current.definition))
-            map_put(&used, id_parent(arena, app->id), m);
-    }
-    MAP_FOREACH (&m->history->stacks, entry) {
-        if (map_has(&used, entry->key))
-            continue;
-        struct journal *h = entry->value;
-        map_remove(&m->history->stacks, h->stack);
-        for (size_t i = 0; i < h->count; i++)
-            keep(m, h, h->past[i].version);
-        clear_journal(h);
-        mem_free(h);
-    }
-    map_free(&used);
-}
-
-size_t history_measure_stack(const struct marathon *m, const char *id)
-{
-    const struct journal *h = map_get(&m->history->stacks, id);
-    size_t size = 0;
-    for (size_t i = 0; h != NULL && i < h->count; i++)
-        size += h->past[i].size;
-    return size;
-}
-
-int64_t history_date_stack(const struct marathon *m, const char *id)
-{
-    const struct journal *h = map_get(&m->history->stacks, id);
-    return h == NULL || h->count == 0 ? INT64_MAX : h->past[h->count > 1 ? 1 : 0].version;
-}
-
-size_t history_shorten_stack(struct marathon *m, const char *id)
-{
-    struct journal *h = map_get(&m->history->stacks, id);
-    size_t size = h->past[0].size;
-    drop_oldest(m, h);
-    return size;
 }
 
 // ---- storage ----
@@ -246,9 +146,9 @@ static void put_items(const struct past *past, bool is_group, struct json_writer
     json_array_close(w);
 }
 
-static char *write_entry(const struct journal *h, const char *version)
+static char *write_past(const struct marathon *m, const char *version)
 {
-    const struct past *past = find_past(h, strtoll(version, NULL, 10));
+    const struct past *past = find_past(m->history, strtoll(version, NULL, 10));
     AUTO_BUF struct buf text = BUF_INIT;
     struct json_writer w;
     if (past == NULL)
@@ -258,8 +158,6 @@ static char *write_entry(const struct journal *h, const char *version)
     put_items(past, false, &w);
     JSON_KEY(&w, "groups");
     put_items(past, true, &w);
-    if (past->rolled_back_to != 0)
-        JSON_KEY_I64(&w, "rolledBackTo", past->rolled_back_to);
     json_object_close(&w);
     return buf_take(&text);
 }
@@ -272,27 +170,17 @@ static void read_items(struct past *past, const struct json_tree *list, bool is_
     }
 }
 
-static void read_entry(struct marathon *m, struct journal *h, const char *version,
-                       const struct json_tree *json)
+static int read_past(struct marathon *m, const struct stored_record *record, struct error *)
 {
-    struct past *past = add(m, h, strtoll(version, NULL, 10));
+    struct history *h = m->history;
+    const struct json_tree *json = record->json;
+    struct past *past = add(m, h, strtoll(record->id, NULL, 10));
     marathon_note_version(m, past->version);
-    past->rolled_back_to = json_tree_integer(json, "rolledBackTo");
     read_items(past, json_tree_get(json, "apps"), false);
     read_items(past, json_tree_get(json, "groups"), true);
     for (size_t i = 0; i < past->count; i++)
         if (past->items[i].is_group)
             map_put(&h->groups, past->items[i].id, m);
-}
-
-static char *write_past(const struct marathon *m, const char *id)
-{
-    return write_entry(&m->history->cluster, id);
-}
-
-static int read_past(struct marathon *m, const struct stored_record *record, struct error *)
-{
-    read_entry(m, &m->history->cluster, record->id, record->json);
     return 0;
 }
 
@@ -301,26 +189,6 @@ const struct stored_kind stored_past = {
     .id = STORED_BY_NAME,
     .write = write_past,
     .read = read_past,
-};
-
-static char *write_stack_past(const struct marathon *m, const char *id)
-{
-    const char *slash = strrchr(id, '/');
-    AUTO_FREE char *stack = mem_strndup(id, (size_t)(slash - id));
-    return write_entry(map_get(&m->history->stacks, stack), slash + 1);
-}
-
-static int read_stack_past(struct marathon *m, const struct stored_record *record, struct error *)
-{
-    read_entry(m, open_journal(m, record->id), strrchr(record->id, '/') + 1, record->json);
-    return 0;
-}
-
-const struct stored_kind stored_stack_past = {
-    .prefix = "stack-past",
-    .id = STORED_BY_PATH,
-    .write = write_stack_past,
-    .read = read_stack_past,
 };
 
 // A request that changes nothing gets a version too, which no other key holds. After a restart with
@@ -357,18 +225,34 @@ static bool touches(const struct past *past, const char *group)
 void show_versions(const struct marathon *m, const char *group, int64_t present,
                    struct json_writer *w)
 {
-    const struct journal *own = map_get(&m->history->stacks, group);
-    const struct journal *h = own != NULL ? own : &m->history->cluster;
-    bool has_some = false;
-    json_array_open(w);
+    const struct history *h = m->history;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct json_tree *versions = doc_list(arena);
     for (size_t i = h->count; i > 0; i--)
-        if (touches(&h->past[i - 1], group)) {
-            doc_put_time(w, h->past[i - 1].version);
-            has_some = true;
-        }
-    if (!has_some)
+        if (touches(&h->past[i - 1], group))
+            json_tree_add(versions, json_tree_new_integer(arena, h->past[i - 1].version));
+    m->apps->listener->list_versions(m, group, h->count > 0 ? h->past[0].version : INT64_MAX,
+                                     versions, arena);
+    json_array_open(w);
+    JSON_TREE_FOREACH (versions, one)
+        doc_put_time(w, strtoll(one->text, NULL, 10));
+    if (versions->count == 0)
         doc_put_time(w, present);
     json_array_close(w);
+}
+
+static bool find_release(const struct marathon *m, const char *group, int64_t version,
+                         struct arena *arena, struct former_state *ret_state)
+{
+    const char *content = m->apps->listener->find_content(m, group, version, arena);
+    if (content == NULL)
+        return false;
+    *ret_state = (struct former_state){0};
+    JSON_TREE_FOREACH (doc_parse(arena, content), one) {
+        AUTO_FREE char *text = doc_print(one);
+        map_put(&ret_state->apps, one->key, arena_strdup(arena, text));
+    }
+    return true;
 }
 
 static void take_back(const struct past *past, const char *group, struct arena *arena,
@@ -389,12 +273,11 @@ static void take_back(const struct past *past, const char *group, struct arena *
 bool history_find(const struct marathon *m, const char *group, int64_t version, struct arena *arena,
                   struct former_state *ret_state)
 {
-    const struct journal *own = map_get(&m->history->stacks, group);
-    const struct journal *h = find_past(own, version) != NULL ? own : &m->history->cluster;
+    const struct history *h = m->history;
     const struct past *found = find_past(h, version);
     if (found == NULL || !touches(found, group))
-        return false;
-    *ret_state = (struct former_state){.rolled_back_to = found->rolled_back_to};
+        return find_release(m, group, version, arena, ret_state);
+    *ret_state = (struct former_state){0};
     MAP_FOREACH (&m->apps->by_id, entry) {
         const struct app *app = entry->value;
         if (app->is_removed || !id_is_in(app->id, group))
@@ -422,7 +305,7 @@ static bool is_displaced(const struct map *apps, const char *id, struct arena *a
 void history_find_groups(const struct marathon *m, int64_t version, struct arena *arena,
                          struct group_changes *changes)
 {
-    const struct journal *h = &m->history->cluster;
+    const struct history *h = m->history;
     struct map apps = MAP_INIT, groups = MAP_INIT; // that later changes have touched
     for (size_t at = h->count; at > 0 && h->past[at - 1].version >= version; at--) {
         const struct past *past = &h->past[at - 1];

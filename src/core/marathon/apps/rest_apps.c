@@ -230,6 +230,7 @@ static void restart_or_delete(struct rest_call *c, bool is_restart)
         .changes = &change,
         .count = 1,
         .member = asker_member(c),
+        .author = c->request->login,
         .is_forced = rest_is_set(c, "force", !is_restart),
         .is_dry = rest_is_preview(c),
         .shows_changes = rest_embeds_changes(c),

@@ -354,10 +354,25 @@ static bool check_secrets(struct rest_call *c, const struct change *changes, siz
 bool rest_change(struct rest_call *c, struct change *changes, size_t count,
                  const struct map *groups)
 {
+    return rest_change_set(c, &(struct change_set){
+                                  .changes = changes,
+                                  .count = count,
+                                  .groups = groups,
+                                  .is_forced = rest_is_set(c, "force", false),
+                                  .is_stop = rest_is(c, "PATCH") && rest_is_set(c, "stop", false),
+                                  .is_dry = rest_is_preview(c),
+                              });
+}
+
+bool rest_change_set(struct rest_call *c, struct change_set *set)
+{
+    struct change *changes = set->changes;
+    size_t count = set->count;
     rights_choose_users(c, changes, count);
     for (size_t i = 0; i < count; i++)
         choose_memory(c, &changes[i]);
-    if (!rights_check_changes(c, changes, count) || !check_secrets(c, changes, count))
+    if (!rights_check_changes(c, changes, count) ||
+        (!c->is_replay && !check_secrets(c, changes, count)))
         return false;
     for (size_t i = 0; i < count; i++) {
         if (!check_number(c, &changes[i]) || !check_volumes(c, &changes[i]) ||
@@ -368,19 +383,12 @@ bool rest_change(struct rest_call *c, struct change *changes, size_t count,
             warn_of_volume_paths(c, changes[i].definition);
     }
     warn_of_service_ports(c, changes, count);
-    struct change_set set = {
-        .arena = c->arena,
-        .changes = changes,
-        .count = count,
-        .groups = groups,
-        .member = asker_member(c),
-        .is_forced = rest_is_set(c, "force", false),
-        .keeps_tasks = !rest_is_set(c, "restart", true),
-        .is_stop = rest_is(c, "PATCH") && rest_is_set(c, "stop", false),
-        .is_dry = rest_is_preview(c),
-        .shows_changes = rest_embeds_changes(c),
-    };
-    if (!change_make(c->marathon, &set, c->answer))
+    set->arena = c->arena;
+    set->member = asker_member(c);
+    set->author = c->request->login;
+    set->keeps_tasks = !rest_is_set(c, "restart", true);
+    set->shows_changes = rest_embeds_changes(c);
+    if (!change_make(c->marathon, set, c->answer))
         return false;
     for (size_t i = 0; i < count; i++) {
         struct app *app = app_find(c->marathon, changes[i].id);

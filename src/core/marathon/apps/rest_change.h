@@ -28,6 +28,8 @@ bool rest_read_pod(struct rest_call *c, struct rest_update *update, struct chang
 // `groups` is as in struct change_set.
 bool rest_change(struct rest_call *c, struct change *changes, size_t count,
                  const struct map *groups);
+// The same for a set with its changes, and with what does not follow from the request.
+bool rest_change_set(struct rest_call *c, struct change_set *set);
 
 void rest_app_tasks(struct rest_call *c); // /v2/apps/ID/tasks, in rest_tasks.c
 

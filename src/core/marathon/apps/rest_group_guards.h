@@ -18,7 +18,6 @@ struct group_wish {
     struct map groups;       // id -> struct wished_group
     const char *unknown;     // a member of a group that was not understood; or NULL
     const char *mistyped;    // one that is ignored for its type; or NULL
-    int64_t rolls_back_to;   // the version that it restores; 0: it is no rollback
     bool has_other_id;       // the body's id is not the path's
 };
 

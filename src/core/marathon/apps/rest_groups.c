@@ -132,8 +132,7 @@ static void put_old(struct rest_call *c, const struct contents *contents, const 
 }
 
 static void put_old_group(struct rest_call *c, const struct contents *contents, const char *id,
-                          const char *dependencies, int64_t version, int64_t rolled_back_to,
-                          struct json_writer *w)
+                          const char *dependencies, int64_t version, struct json_writer *w)
 {
     json_object_open(w);
     JSON_KEY(w, "apps");
@@ -141,7 +140,7 @@ static void put_old_group(struct rest_call *c, const struct contents *contents, 
     DOC_KEY_RAW(w, "dependencies", dependencies != NULL ? dependencies : "[]");
     DOC_OPEN_ARRAY(w, "groups");
     for (const struct member *at = map_get(&contents->groups, id); at != NULL; at = at->next)
-        put_old_group(c, contents, at->id, at->value, version, 0, w);
+        put_old_group(c, contents, at->id, at->value, version, w);
     json_array_close(w);
     JSON_KEY(w, "pods");
     put_old(c, contents, id, true, w);
@@ -150,8 +149,6 @@ static void put_old_group(struct rest_call *c, const struct contents *contents, 
         is_given_up |= change_is_unfinished(c->marathon, at->id, at->value, c->arena);
     if (is_given_up)
         JSON_KEY_BOOL(w, "givenUp", true);
-    if (rolled_back_to != 0)
-        DOC_KEY_TIME(w, "rolledBackTo", rolled_back_to);
     JSON_KEY_STRING(w, "id", id);
     DOC_KEY_TIME(w, "version", version);
     json_object_close(w);
@@ -184,8 +181,7 @@ static void look_back(struct rest_call *c)
     MAP_FOREACH (&state.groups, entry)
         add_member(&contents.groups, entry->key, entry->value, c->arena);
     rest_open(c, &w);
-    put_old_group(c, &contents, c->id, map_get(&state.groups, c->id), version, state.rolled_back_to,
-                  &w);
+    put_old_group(c, &contents, c->id, map_get(&state.groups, c->id), version, &w);
     map_free(&contents.apps);
     map_free(&contents.groups);
     former_state_free(&state);
@@ -543,7 +539,8 @@ static bool roll_back(struct group_wish *wish, const char *time)
 {
     struct rest_call *c = wish->call;
     struct former_state state;
-    if (!find_state(c, time, &wish->rolls_back_to, &state))
+    int64_t version;
+    if (!find_state(c, time, &version, &state))
         return false;
     MAP_FOREACH (&state.apps, entry) {
         struct change change = {.id = arena_strdup(c->arena, entry->key),
@@ -690,8 +687,6 @@ static void change_group(struct rest_call *c, bool is_new)
     else if (read_wish(&wish, given, id) && guard_losses(&wish, text) &&
              rest_change(c, wish.changes, wish.count, &wish.dependencies)) {
         keep_groups(&wish);
-        if (wish.rolls_back_to != 0)
-            history_note_rollback(c->marathon, id, wish.rolls_back_to);
         MAP_FOREACH (&wish.groups, entry)
             warn_of_group(c, entry->key);
         if (is_new) {

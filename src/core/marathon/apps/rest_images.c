@@ -13,19 +13,6 @@
 
 enum { IMAGE_SIZE_MAX = 512 };
 
-static bool was_rolled_back(const struct app *app, const char *digest)
-{
-    const char *present = app_digest(app, app->current.configured_at);
-    bool had_present = false;
-    for (size_t at = 0; at < app->version_count && !text_is_equal(digest, present); at++) {
-        const char *own = app_digest(app, version_read_configured(&app->versions[at]));
-        if (had_present && text_is_equal(own, digest))
-            return true;
-        had_present |= own != NULL && text_is_equal(own, present);
-    }
-    return false;
-}
-
 static void show_lookup(struct rest_call *c, const struct app *app, const char *image)
 {
     const struct tag_lookup *lookup = &deployed(app)->lookup;
@@ -41,7 +28,7 @@ static void show_lookup(struct rest_call *c, const struct app *app, const char *
     JSON_KEY_STRING(&w, "image",
                     image != NULL ? image : app->current.definition->container->docker->image);
     DOC_KEY_OPTIONAL(&w, "digest", digest);
-    if (digest != NULL && was_rolled_back(app, digest))
+    if (digest != NULL && app_has_left_digest(app, digest))
         JSON_KEY_BOOL(&w, "wasRolledBack", true);
     DOC_KEY_OPTIONAL(&w, "failure", digest == NULL ? lookup->failure : NULL);
     DOC_KEY_OPTIONAL(&w, "code", digest == NULL ? code_name(lookup->cause) : NULL);

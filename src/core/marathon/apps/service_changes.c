@@ -4,6 +4,7 @@
 
 #include "marathon/apps/image_volumes.h"
 #include "marathon/definition/id.h"
+#include "marathon/definition/runtime.h"
 #include "marathon/instances/digests.h"
 
 // A restart and a rollback copy the app's current number, which lacks the exited instances.
@@ -16,6 +17,17 @@ static void revive_exited(const struct app *app, struct change *change)
         next->instances += exits_of(app).count;
 }
 
+// An edit releases no newer push, which its author has not seen, and which no step has prepared.
+static void keep_digest(struct arena *arena, const struct app *app, struct change *change)
+{
+    const Marathon__Container *now = app->current.definition->container;
+    const Marathon__Container *next = change->definition->container;
+    if (change->digest == NULL && !change->is_restart &&
+        definition_is_of_stack(change->definition) && runtime_has_tag(now) &&
+        runtime_has_tag(next) && strcmp(now->docker->image, next->docker->image) == 0)
+        change->digest = arena_strdup(arena, app_digest(app, app->current.configured_at));
+}
+
 void service_changes_prepare(const struct marathon *m, struct change_set *set)
 {
     for (size_t i = 0; i < set->count; i++) {
@@ -24,6 +36,7 @@ void service_changes_prepare(const struct marathon *m, struct change_set *set)
         if (app == NULL || change->definition == NULL || change->is_scaling)
             continue;
         image_volumes_inherit(set->arena, app, change->definition);
+        keep_digest(set->arena, app, change);
         if (exits_of(app).count > 0)
             revive_exited(app, change);
     }

@@ -577,6 +577,45 @@ static void replace_inherited(struct app *app)
         inherit_keep_only(app, count_needed_inherited(app));
 }
 
+static bool has_reachable_task(const struct app *app)
+{
+    LIST_FOREACH (&app->instances, struct instance, in_app, i)
+        if (i->state > INSTANCE_SCHEDULED && i->state < INSTANCE_UNREACHABLE && !i->is_silent)
+            return true;
+    return false;
+}
+
+// Services that are removed together end against the order of their dependencies, so that a worker
+// can still write to its database. Returns whether this one must wait.
+static bool awaits_dependents(struct app *app)
+{
+    const struct changed_app *change = deployed(app)->change;
+    if (change == NULL || !definition_is_of_stack(app->current.definition))
+        return false;
+    const struct deployment *d = change->deployment;
+    for (const struct changed_app *one = d->changed; one < d->changed + d->changed_count; one++) {
+        const struct app *other = deployed_find(app->marathon, one->id);
+        if (other == NULL || !other->is_removed || !has_reachable_task(other))
+            continue;
+        WIRE_FOREACH (other->current.definition, dependencies, id)
+            if (strcmp(id, app->id) == 0)
+                return true;
+    }
+    return false;
+}
+
+static void end_removed(struct marathon *m, struct app *app)
+{
+    stop_some(m, app, SIZE_MAX, awaits_dependents(app) ? is_waiting : is_any);
+    if (has_reachable_task(app))
+        return;
+    WIRE_FOREACH (app->current.definition, dependencies, id) {
+        struct app *other = deployed_find(m, id);
+        if (other != NULL && other->is_removed && app_count_alive(other) > 0)
+            app_touch(other);
+    }
+}
+
 void app_settle(struct marathon *m, struct app *app)
 {
     struct deployed *own = deployed(app);
@@ -589,7 +628,7 @@ void app_settle(struct marathon *m, struct app *app)
     bool is_stopped = app->is_removed || own->plan == PLAN_STOP;
     move_follow(app, !is_stopped && own->plan != PLAN_RESTART && !waits_for_step(app));
     if (is_stopped) {
-        stop_some(m, app, SIZE_MAX, is_any);
+        end_removed(m, app);
         return;
     }
     if (app_is_scheduled(app)) {

@@ -94,6 +94,7 @@ void watch_note_failure(const struct instance *i, const Mesos__V1__TaskStatus *s
         all->count++;
     all->last_at = i->marathon->now.mono;
     all->is_health = is_health;
+    all->has_finished = !is_health && outcome.kind == OUTCOME_FINISHED;
     if (!is_health && life_ms > all->longest_ms)
         all->longest_ms = life_ms;
     enum code cause = status_cause(status);

@@ -15,6 +15,7 @@ struct mishaps {
     int64_t longest_ms; // the longest life among those that crashed
     bool is_health;     // the last one was killed for it
     bool is_image;      // the last one could not get it
+    bool has_finished;  // the last one has exited with 0
     char how[40];       // it has ended otherwise
 };
 
@@ -37,6 +38,8 @@ struct watch {
     struct headway renewed;  // in a deployment, while it is below its number
     struct headway replaced; // in a deployment
     int64_t deployment;      // the version of that
+    int64_t hindered_since;  // ms: since when a release has seen an obstacle (stacks/); 0: none
+    size_t hindered_ready;   // its ready instances at that time
 };
 
 // Call for an end that counts against the app, before its back-off grows.

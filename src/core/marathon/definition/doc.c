@@ -74,6 +74,14 @@ struct json_tree *doc_parse(struct arena *arena, const char *text)
     return json_tree_read(arena, text, strlen(text), &tree, NULL) == 0 ? tree : NULL;
 }
 
+bool doc_has_text(const struct json_tree *list, const char *text)
+{
+    JSON_TREE_FOREACH (list, one)
+        if (text_is_equal(one->text, text))
+            return true;
+    return false;
+}
+
 bool doc_is(const struct json_tree *object, const char *key, const char *text)
 {
     return strcmp(json_tree_text(object, key), text) == 0;

@@ -32,6 +32,7 @@ char *doc_format(struct arena *arena, double value); // as in JSON: "128.0"
 // ---- reading ----
 struct json_tree *doc_parse(struct arena *arena, const char *text); // NULL: it is not JSON
 bool doc_is(const struct json_tree *object, const char *key, const char *text);
+bool doc_has_text(const struct json_tree *list, const char *text);
 // Copies an array of strings to the heap. Other items become NULL.
 char **doc_copy_texts(const struct json_tree *list, size_t *ret_count);
 void doc_free_texts(char **texts, size_t count);

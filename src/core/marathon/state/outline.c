@@ -45,7 +45,7 @@ static const char fields[] =
     "work users failures "
     // Events.
     "eventType plan original target groupId runSpecId runSpecVersion condition taskStatus "
-    "appDefinition frameworkId";
+    "appDefinition frameworkId stackId";
 
 // These hold only numbers, or words of the service.
 static const char whole_fields[] = "counts taskStats delay processedOffersSummary pause";

@@ -20,6 +20,7 @@ void marathon_answer_free(struct marathon_answer *answer)
     mem_free(answer->warning);
     mem_free(answer->warning_codes);
     mem_free(answer->secrets_owner);
+    mem_free(answer->awaited);
     *answer = (struct marathon_answer){0};
 }
 

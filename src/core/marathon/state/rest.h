@@ -18,6 +18,7 @@ struct rest_call {
     struct json_tree *warnings; // texts for the answer; NULL: none
     const char *warning_codes;  // their codes' names, with commas between
     const char *ignored;        // the name of an unknown query parameter; NULL: none
+    bool is_replay;             // the core makes a stored request again, whose secrets were checked
 };
 
 // ---- the request ----

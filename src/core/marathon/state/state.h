@@ -65,6 +65,7 @@ struct marathon {
     struct names *names;               // names/names.c; NULL: DNS is off
     struct ingress *ingress;           // ingress/
     struct apps *apps;                 // apps/
+    struct stacks *stacks;             // stacks/
     struct backups *backups;           // apps/backups.c
     struct history *history;           // apps/history.c
     struct jobs *jobs;                 // cron/

@@ -15,6 +15,7 @@ struct cli_change {
     const char *body;                // may be NULL
     const char *id;                  // of the app, pod or group; NULL for a list of apps
     bool is_pod;                     // the answer then names no deployment
+    bool is_forced;                  // whatever its target says
     const char *done;                // the sentence for people
     const struct json_tree *created; // the ids of new apps and pods, for --wait; may be NULL
     double patience;                 // how long those may keep failing, in seconds
@@ -26,29 +27,12 @@ struct cli_change cli_pod_change(struct cli *cli, const struct json_tree *pod, c
 // service's, or NULL.
 void cli_app_put_result(struct cli *cli, const char *id, const char *verb,
                         const struct json_tree *answer);
-// Has the service check a group, and asks before any app is deleted (cli_app_deploy.c).
-int cli_app_confirm_group(struct cli *cli, const char *text, struct error *err);
 // Shows what the change would do, and changes nothing (cli_app_preview.c).
 int cli_app_preview(struct cli *cli, const struct cli_change *change, struct error *err);
 
 // ---- images (cli_app_image.c) ----
 
-const char *cli_app_image(const struct json_tree *app);  // its name, or ""
 const char *cli_app_digest(const struct json_tree *app); // of its tag; NULL: none is known
-bool cli_app_has_data(const struct json_tree *app);      // in a named or a persistent volume
-enum cli_lookup_need {
-    CLI_LOOKUP_REQUIRED,   // a failure is an error
-    CLI_LOOKUP_WANTED,     // a failure is a warning, and gives NULL
-    CLI_LOOKUP_INCIDENTAL, // likewise, and so is a digest that was rolled back
-};
-// These two resolve the tag of an app that has a digest.
-int cli_app_begin_lookup(struct cli *cli, const struct json_tree *app, struct error *err);
-int cli_app_end_lookup(struct cli *cli, const struct json_tree *app, enum cli_lookup_need need,
-                       const char **ret_digest, struct error *err);
-// Has a node ask the registry for another image, with the app's login. Returns true only if the
-// registry answers before `deadline` that it lacks the image.
-bool cli_app_is_image_missing(struct cli *cli, const struct json_tree *app, const char *image,
-                              double deadline);
 // Adds the digest to the target of a restart. At a terminal, it asks before a new image gets data.
 int cli_app_choose_restart_image(struct cli *cli, const char *id, const char **target,
                                  struct error *err);
@@ -65,9 +49,8 @@ void cli_diff_put(const struct json_tree *differences, bool has_colours, struct 
 
 // ---- new apps and pods (cli_app_watch.c) ----
 
-// Remembers the failures of those that the change creates. `version` is its deployment's.
-struct app_watch *cli_app_watch_begin(struct cli *cli, const struct cli_change *change,
-                                      const char *version);
+// Remembers the failures of those that the change creates.
+struct app_watch *cli_app_watch_begin(struct cli *cli, const struct cli_change *change);
 void cli_app_watch_end(struct app_watch *watch);
 // After the deployment: waits until all have run for a moment, or fails if one keeps failing.
 int cli_app_watch_new(struct cli *cli, struct app_watch *watch, struct error *err);

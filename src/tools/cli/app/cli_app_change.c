@@ -7,14 +7,13 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/app/cli_app.h"
-#include "cli/frame/shared/stack_find.h"
+#include "cli/app/stack/cli_stack.h"
 #include "remote/cli_progress.h"
 
 void cli_app_put_result(struct cli *cli, const char *id, const char *verb,
                         const struct json_tree *answer)
 {
-    static const char *const passed[] = {"deploymentId", "version", "warnings"};
+    static const char *const passed[] = {"number", "deploymentId", "version", "warnings"};
     AUTO_BUF struct buf text = BUF_INIT;
     struct json_writer w;
     json_begin(&w, &text);
@@ -65,12 +64,26 @@ static int check_pod(struct cli *cli, const struct json_tree *kept, struct error
                      "The change was taken back, or another one took its place");
 }
 
+// Returns the id of the stack's service that the change is of, or NULL.
+static const char *find_service(struct cli *cli, const struct cli_change *change)
+{
+    struct json_tree *json;
+    struct error ignored; // it is a group
+    if (change->is_pod || change->id == NULL || strchr(change->id + 1, '/') == NULL ||
+        strcmp(change->method, "DELETE") == 0 ||
+        cli_app_ask(cli, "GET", cli_app_path(cli, "/v2/apps", change->id, ""), NULL, &json,
+                    &ignored) != 0)
+        return NULL;
+    const struct json_tree *app = json_tree_get(json, "app");
+    return cli_stack_has_app(app) ? json_tree_text(app, "id") : NULL;
+}
+
 // `answer` is NULL for the deletion of a pod.
 static int wait_for_change(struct cli *cli, const struct cli_change *change,
                            const struct json_tree *answer, struct error *err)
 {
-    struct app_watch *watch =
-        cli_app_watch_begin(cli, change, answer != NULL ? json_tree_text(answer, "version") : "");
+    const char *service = find_service(cli, change);
+    struct app_watch *watch = cli_app_watch_begin(cli, change);
     int r;
     if (change->is_pod) {
         const char *id = answer != NULL ? json_tree_text(answer, "id") : change->id;
@@ -78,12 +91,14 @@ static int wait_for_change(struct cli *cli, const struct cli_change *change,
         if (r == 0 && answer != NULL)
             r = check_pod(cli, answer, err);
     } else {
-        r = cli_app_wait_watching(cli, json_tree_text(answer, "deploymentId"), NULL, watch, err);
+        r = service != NULL ? cli_stack_await_service(cli, service, answer, err)
+                            : cli_app_wait_watching(cli, json_tree_text(answer, "deploymentId"),
+                                                    NULL, watch, err);
         if (r == 0 && strcmp(change->method, "DELETE") != 0)
             r = cli_app_check(cli, change->target, change->body, json_tree_text(answer, "version"),
                               err);
     }
-    if (r == 0)
+    if (r == 0 && service == NULL)
         r = cli_app_watch_new(cli, watch, err);
     cli_app_watch_end(watch);
     cli_progress_end();

@@ -85,9 +85,8 @@ static int confirm_losses(struct cli *cli, const struct json_tree *plan, struct 
 {
     struct losses losses = {.all = BUF_INIT, .with_volumes = BUF_INIT};
     int r = find_losses(cli, plan, &losses, err);
-    bool is_compose = cli->file == NULL;
     // Most YAML files stay valid when they are cut short or misindented.
-    bool is_doubtful = losses.all.size > 0 && (is_compose || cli->file->is_yaml);
+    bool is_doubtful = losses.all.size > 0 && cli->file->is_yaml;
     // The service refuses to delete a member's app, but force may be meant for a deployment.
     is_doubtful |= losses.all.size > 0 && takes_from_members(plan);
     if (r == 0 && is_doubtful && !cli_has_flag(cli, "yes"))
@@ -202,11 +201,6 @@ static int prepare_group(struct cli *cli, const char *text, struct json_tree *cr
     return confirm_losses(cli, plan, err);
 }
 
-int cli_app_confirm_group(struct cli *cli, const char *text, struct error *err)
-{
-    return prepare_group(cli, text, json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL), err);
-}
-
 // Asks before a file with an unknown field is deployed, or one that loses its data. Marathon itself
 // ignores ?plan=true, so it gets no such request. The change itself reports any error.
 static int confirm_mistakes(struct cli *cli, const struct cli_change *change, struct error *err)
@@ -259,7 +253,7 @@ static int read_patience(const struct cli *cli, uint64_t *ret_seconds, struct er
 {
     const char *text = cli_flag_value(cli, "watch");
     *ret_seconds = CLI_APP_PATIENCE_S;
-    if (text != NULL && !cli_has_flag(cli, "wait"))
+    if (text != NULL && !cli_has_flag(cli, "wait") && !cli_has_flag(cli, "rollback-on-failure"))
         return error_set(err, CLI_ERROR_USAGE, "--watch needs --wait");
     if (text != NULL && text_parse_u64(text, ret_seconds, NULL) < 0)
         return error_set(err, CLI_ERROR_USAGE, "--watch: '%s' is no whole number of seconds", text);
@@ -314,11 +308,13 @@ int cli_app_deploy(struct cli *cli, struct error *err)
     if (r != 0)
         return r;
     if (is_directory || compose_recognizes(path, text))
-        return cli_stack_deploy(cli, text, (double)patience, err);
+        return cli_stack_deploy(cli, text, err);
     if (cli_has_flag(cli, "rollback-on-failure"))
         return error_set(err, CLI_ERROR_USAGE,
                          "--rollback-on-failure is for Compose files. For an app, set "
                          "upgradeStrategy.timeoutSeconds");
+    if (cli_has_flag(cli, "message"))
+        return error_set(err, CLI_ERROR_USAGE, "--message is for the releases of a Compose file");
     if (cli_has_flag(cli, "pull"))
         return error_set(
             err, CLI_ERROR_USAGE,

@@ -65,10 +65,11 @@ static const char *find_effect(struct cli *cli, const struct json_tree *change, 
     return "would change without a restart";
 }
 
-static void print_change(struct cli *cli, const struct json_tree *change, const char *target)
+static void print_change(struct cli *cli, const struct json_tree *change,
+                         const struct cli_change *asked)
 {
-    bool is_forced = strstr(target, "force=true") != NULL,
-         keeps_tasks = strstr(target, "restart=false") != NULL;
+    bool is_forced = asked->is_forced || strstr(asked->target, "force=true") != NULL,
+         keeps_tasks = strstr(asked->target, "restart=false") != NULL;
     AUTO_BUF struct buf text = BUF_INIT;
     if (cli->ids_only) {
         cli_print("%s\n", cli_clean(cli->arena, json_tree_text(change, "id")));
@@ -113,7 +114,8 @@ int cli_app_preview(struct cli *cli, const struct cli_change *change, struct err
     if (r != 0)
         return r;
     cli_app_warn(cli, plan);
-    if (json_tree_read(cli->arena, change->body, strlen(change->body), &sent, NULL) == 0)
+    if (change->body != NULL &&
+        json_tree_read(cli->arena, change->body, strlen(change->body), &sent, NULL) == 0)
         cli_app_warn_of_size(cli, sent);
     const struct json_tree *changes = json_tree_get(plan, "changes");
     const struct json_tree *steps = json_tree_get(plan, "steps");
@@ -124,7 +126,7 @@ int cli_app_preview(struct cli *cli, const struct cli_change *change, struct err
         return 0;
     }
     JSON_TREE_FOREACH (changes, one)
-        print_change(cli, one, change->target);
+        print_change(cli, one, change);
     cli_say(cli, "%s",
             steps->count > 0 ? "This was a dry run: nothing was changed."
                              : "No app or pod would change.");

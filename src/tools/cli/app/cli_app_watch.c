@@ -5,9 +5,7 @@
 // gives up only at a failure, never during a delay or a slow start, since the app may yet come up.
 // A program that cannot be started at all holds its deployment, so failures count during that too.
 //
-// All services of a stack are watched, also in an update. Any exit is a failure, unless a restart
-// policy allows it, or an unchanged service exits with 0. So is an instance that finds no node, or
-// that stays unhealthy.
+// A stack and its services are judged by mesos-marathon instead (stack/stack_release.c).
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,9 +15,7 @@
 #include "base/text.h"
 #include "base/words.h"
 #include "cli/app/cli_app.h"
-#include "cli/app/stack/cli_stack.h"
 #include "remote/cli_progress.h"
-#include "remote/cli_warning_codes.h"
 
 #define READY_S 3.0 // the service's default of minReadySeconds
 
@@ -30,18 +26,13 @@ struct newcomer {
     const char *id;
     double since;         // when it was last seen to fail, or to be short of instances after that
     double failed_at;     // when its first failure was seen; 0: never
-    double blocked_at;    // since when an instance finds no node; 0: all do
     double unready_count; // instances that do not listen at their routed port
     double unready_at;    // when that number last changed
-    double sick_at;       // since when a new instance is unhealthy; 0: none is
     struct map failed;    // the ids of the tasks that have failed
     struct map counts;    // an instance -> the number of its failures
     bool has_finished;    // its program has ended well since the last failure
     bool is_settled;
-    bool is_short;       // of ready instances
-    const char *version; // of the deployment
-    bool is_in_release;  // the deployment has changed something in its group
-    bool is_looping;     // an instance has failed more often than is forgiven
+    bool is_short; // of ready instances
 };
 
 struct app_watch {
@@ -49,7 +40,6 @@ struct app_watch {
     struct newcomer *all;
     size_t count;
     double patience;
-    const char *id, *version; // of the change; `id` may be NULL
 };
 
 // Returns how long the instances must run, in seconds.
@@ -80,22 +70,12 @@ static unsigned long launch_of(const struct app_task *task)
     return *rest == '.' ? strtoul(rest + 1, NULL, 10) : 1;
 }
 
-// Returns whether the deployment has changed only other services. A deploy that changes nothing
-// may be the retry of a failed one, and must fail as that did.
-static bool is_left_alone(const struct newcomer *n, const struct app_view *view)
-{
-    return n->is_in_release && strcmp(json_tree_text(view->shown, "version"), n->version) < 0;
-}
-
 // Returns whether the program has ended well since its last failure. Such a one is meant to end.
-static bool has_finished(struct cli *cli, const struct newcomer *n, const struct app_view *view)
+static bool has_finished(struct cli *cli, const struct app_view *view)
 {
     const struct app_task *last = &view->failures[0];
     if (view->failure_count == 0)
         return false;
-    if (cli_stack_has_app(view->shown))
-        return is_left_alone(n, view) && last->is_current &&
-               strcmp(last->state, "TASK_FINISHED") == 0;
     if (strcmp(last->state, "TASK_FINISHED") == 0) // only pods record that
         return true;
     const char *instance = instance_of(cli, last);
@@ -105,19 +85,6 @@ static bool has_finished(struct cli *cli, const struct newcomer *n, const struct
     return false;
 }
 
-static bool counts(const struct newcomer *n, const struct app_view *view,
-                   const struct app_task *failure)
-{
-    if (!cli_stack_has_app(view->shown))
-        return words_have("TASK_FAILED TASK_ERROR", failure->state);
-    if (cli_app_has_ended_well(view, failure) ||
-        (is_left_alone(n, view) && strcmp(failure->state, "TASK_FINISHED") == 0))
-        return false;
-    bool is_past = view->ready >= view->instances && strcmp(failure->ended, n->version) < 0;
-    return !is_past && words_have("TASK_FAILED TASK_ERROR TASK_DROPPED TASK_KILLED TASK_FINISHED",
-                                  failure->state);
-}
-
 // Counts the failures that were not seen before. Returns the highest count that they bring an
 // instance to, or 0 if there are none.
 static uintptr_t count_failures(struct cli *cli, struct newcomer *n, const struct app_view *view)
@@ -125,7 +92,7 @@ static uintptr_t count_failures(struct cli *cli, struct newcomer *n, const struc
     uintptr_t most = 0;
     for (size_t i = view->failure_count; i > 0; i--) {
         const struct app_task *failure = &view->failures[i - 1];
-        if (!failure->is_current || !counts(n, view, failure))
+        if (!failure->is_current || !words_have("TASK_FAILED TASK_ERROR", failure->state))
             continue;
         if (map_put(&n->failed, failure->id, n) != NULL)
             continue;
@@ -135,28 +102,17 @@ static uintptr_t count_failures(struct cli *cli, struct newcomer *n, const struc
         map_put(&n->counts, instance, (void *)count);
         most = count > most ? count : most;
     }
-    n->is_looping |= most > FAILURES_FORGIVEN;
     if (most > 0 && n->failed_at == 0)
         n->failed_at = cli_now();
     return most;
-}
-
-static bool has_current_task(const struct app_view *view)
-{
-    for (size_t i = 0; i < view->task_count; i++)
-        if (view->tasks[i].is_current)
-            return true;
-    return false;
 }
 
 // `most` is the result of count_failures.
 static bool has_kept_failing(const struct newcomer *n, const struct app_view *view, uintptr_t most,
                              double patience)
 {
-    if (cli_now() - n->failed_at < patience)
+    if (most == 0 || cli_now() - n->failed_at < patience)
         return false;
-    if (most == 0) // a service may not start again for minutes
-        return n->is_looping && !has_current_task(view) && cli_stack_has_app(view->shown);
     // An old Marathon gives each launch a new instance.
     return most > FAILURES_FORGIVEN ||
            (double)n->failed.count > FAILURES_FORGIVEN * view->instances;
@@ -171,94 +127,25 @@ static bool judge(struct cli *cli, struct newcomer *n, const struct app_view *vi
         return false;
     }
     uintptr_t most = count_failures(cli, n, view);
-    n->has_finished = (n->has_finished && most == 0) || has_finished(cli, n, view);
-    n->is_short = (n->failed_at != 0 || cli_stack_has_app(view->shown)) &&
-                  view->ready < view->instances && (!n->has_finished || n->blocked_at != 0);
+    n->has_finished = (n->has_finished && most == 0) || has_finished(cli, view);
+    n->is_short = n->failed_at != 0 && view->ready < view->instances && !n->has_finished;
     if (most > 0 || n->is_short)
         n->since = now;
     n->is_settled = now - n->since >= ready_time;
     return has_kept_failing(n, view, most, patience);
 }
 
-// ---- a service without a node ----
-
-// A task that starts or ends may be what the others wait for.
-static bool may_be_blocked(const struct app_view *view)
+static int check_exits(struct cli *cli, struct newcomer *n, const struct app_view *view,
+                       struct error *err)
 {
-    for (size_t i = 0; i < view->task_count; i++)
-        if (words_have("TASK_STAGING TASK_STARTING TASK_KILLING", view->tasks[i].state))
-            return false;
-    return view->ready < view->instances || view->task_count == 0;
-}
-
-static int check_placement(struct cli *cli, struct newcomer *n, const struct app_view *view,
-                           double patience, struct error *err)
-{
-    const char *why = cli_stack_has_app(view->shown) && may_be_blocked(view)
-                          ? cli_app_tell_wait(cli, view)
-                          : NULL;
-    bool is_away = false;
-    JSON_TREE_FOREACH (view->warnings, one)
-        is_away |= cli_stack_has_app(view->shown) && cli_warning_code(one) == CODE_VOLUME_AWAY;
-    why = is_away ? "it waits for a volume" : why;
-    if (why == NULL || n->blocked_at == 0)
-        n->blocked_at = why != NULL ? cli_now() : 0;
-    if (why == NULL || cli_now() - n->blocked_at < patience)
+    if (json_tree_integer(json_tree_get(view->shown, "exitState"), "failed") == 0)
         return 0;
-    cli_progress_hide();
-    fprintf(stderr, "%s: %s\n", cli_clean(cli->arena, view->id), why);
-    cli_stack_warn(cli, view);
-    if (is_away)
-        return error_set(err, CLI_ERROR_FAILED, "%s starts when the node of its volume is back",
-                         view->id);
-    if (cli_app_has_data(view->shown))
-        return error_set(
-            err, CLI_ERROR_FAILED,
-            "%s finds no node, and can start only where its volumes are. Make room there, "
-            "ask for less, or use `mesos volume move`. `mesos node list` shows what is in use",
-            view->id);
-    return error_set(err, CLI_ERROR_FAILED,
-                     "%s finds no node, and starts as soon as a node can take it. Make room, or "
-                     "deploy a file that asks for less. `mesos node list` shows what is in use",
-                     view->id);
-}
-
-// ---- a service that does not start again by itself ----
-
-static bool has_unhealthy_task(const struct app_view *view)
-{
-    const struct app_task *task = view->tasks; // in the same order
-    JSON_TREE_FOREACH (json_tree_get(view->shown, "tasks"), one) {
-        JSON_TREE_FOREACH (json_tree_get(one, "healthCheckResults"), result)
-            if (task->is_current && !json_tree_is_true(result, "alive"))
-                return true;
-        task++;
-    }
-    return false;
-}
-
-static int check_service(struct cli *cli, struct newcomer *n, const struct app_view *view,
-                         double patience, struct error *err)
-{
-    if (json_tree_integer(json_tree_get(view->shown, "exitState"), "failed") > 0) {
-        count_failures(cli, n, view);
-        n->failed_at = cli_now();
-        return error_set(err, CLI_ERROR_FAILED,
-                         "%s has failed, and its restart policy starts it no more. Deploy again, "
-                         "or roll back. For its output: mesos app logs --failed %s",
-                         view->id, view->id);
-    }
-    bool is_sick = cli_stack_has_app(view->shown) && has_unhealthy_task(view);
-    if (!is_sick || n->sick_at == 0)
-        n->sick_at = is_sick ? cli_now() : 0;
-    if (!is_sick || cli_now() - n->sick_at < patience)
-        return 0;
-    cli_app_tell_unhealthy(cli, view);
+    count_failures(cli, n, view);
     n->failed_at = cli_now();
     return error_set(err, CLI_ERROR_FAILED,
-                     "%s is unhealthy, and keeps running. Deploy a corrected file, or roll the "
-                     "stack back. A slow start needs a longer 'start_period'",
-                     view->id);
+                     "%s has failed, and its restart policy starts it no more. Deploy again, "
+                     "or roll back. For its output: mesos app logs --failed %s",
+                     view->id, view->id);
 }
 
 // ---- an instance that never listens ----
@@ -288,29 +175,18 @@ static void add_newcomer(struct cli *cli, struct app_watch *watch, const char *i
 {
     struct newcomer *n = &watch->all[watch->count++];
     n->id = id;
-    n->version = watch->version;
     map_put(&watch->by_path, cli_app_path(cli, "", id, ""), n);
 }
 
-struct app_watch *cli_app_watch_begin(struct cli *cli, const struct cli_change *change,
-                                      const char *version)
+struct app_watch *cli_app_watch_begin(struct cli *cli, const struct cli_change *change)
 {
     struct app_watch *watch = arena_calloc(cli->arena, 1, sizeof(*watch));
     size_t count = change->created != NULL ? change->created->count : 0;
     watch->patience = change->patience > 0 ? change->patience : CLI_APP_PATIENCE_S;
-    watch->id = change->id;
-    watch->version = version;
     watch->all = arena_calloc(cli->arena, count + 1, sizeof(*watch->all));
     if (count > 0)
         JSON_TREE_FOREACH (change->created, one)
             add_newcomer(cli, watch, one->text);
-    struct json_tree *group;
-    struct error ignored; // it is no group
-    if (count > 1 && change->id != NULL &&
-        cli_app_ask(cli, "GET", cli_app_path(cli, "/v2/groups", change->id, ""), NULL, &group,
-                    &ignored) == 0)
-        for (size_t i = 0; i < count; i++)
-            watch->all[i].is_in_release = strcmp(json_tree_text(group, "version"), version) >= 0;
     return watch;
 }
 
@@ -323,36 +199,25 @@ void cli_app_watch_end(struct app_watch *watch)
     map_free(&watch->by_path);
 }
 
-// Fails if the app is watched and keeps failing, or is a stack's service that finds no node.
+// Fails if the app is watched and keeps failing.
 static int judge_start(struct cli *cli, void *ctx, const struct app_view *view, struct error *err)
 {
     struct app_watch *watch = ctx;
-    bool is_of_stack = cli_stack_has_app(view->shown);
-    if (is_of_stack && watch->count == 0 && view->instances > 0 &&
-        text_is_equal(watch->id, view->id))
-        add_newcomer(cli, watch, watch->id); // it is scaled, restarted or rolled back alone
     struct newcomer *n = map_get(&watch->by_path, cli_app_path(cli, "", view->id, ""));
     if (strcmp(cli_app_once_state(view->shown), "failed") == 0)
-        return error_set(err, CLI_ERROR_FAILED,
-                         "%s has failed, so the deployment has stopped there. Deploy again%s, or "
-                         "roll back. For its output: mesos app logs %s",
-                         view->id, is_of_stack ? "" : " with --force", view->id);
+        return error_set(
+            err, CLI_ERROR_FAILED,
+            "%s has failed, so the deployment has stopped there. Deploy again with --force, or "
+            "roll back. For its output: mesos app logs %s",
+            view->id, view->id);
     if (n != NULL && check_listening(n, view, watch->patience, err) != 0)
         return CLI_ERROR_FAILED;
     if (n == NULL || view->finished != NULL ||
-        (json_tree_get(view->definition, "healthChecks")->count > 0 && !is_of_stack))
+        json_tree_get(view->definition, "healthChecks")->count > 0)
         return 0;
-    int r = check_service(cli, n, view, watch->patience, err);
-    if (r != 0)
+    int r = check_exits(cli, n, view, err);
+    if (r != 0 || !has_kept_failing(n, view, count_failures(cli, n, view), watch->patience))
         return r;
-    if (!has_kept_failing(n, view, count_failures(cli, n, view), watch->patience))
-        return check_placement(cli, n, view, watch->patience, err);
-    if (is_of_stack)
-        return error_set(
-            err, CLI_ERROR_FAILED,
-            "%s keeps failing. The deployment keeps trying, until you deploy a corrected file or "
-            "roll the stack back. For its output: mesos app logs --failed %s",
-            view->id, view->id);
     return error_set(err, CLI_ERROR_FAILED,
                      "%s keeps failing to start. Its deployment keeps trying, until you deploy a "
                      "corrected file or scale it to 0, each with --force. For the cause: "
@@ -375,7 +240,7 @@ static int look_at_newcomer(struct cli *cli, struct newcomer *n, double patience
     int r = cli_app_view(cli, n->id, &view, err);
     if (r != 0 && r != CLI_ERROR_NOT_FOUND)
         return r;
-    if (r == 0 && check_service(cli, n, &view, patience, err) != 0) {
+    if (r == 0 && check_exits(cli, n, &view, err) != 0) {
         *ret_is_over = true;
         return CLI_ERROR_FAILED;
     }
@@ -393,11 +258,7 @@ static int look_at_newcomer(struct cli *cli, struct newcomer *n, double patience
                          "starting it, until you deploy a corrected file or scale it to 0. For its "
                          "output: mesos app logs --failed %s",
                          view.id, view.id);
-    if (n->is_settled && cli_stack_has_app(view.shown))
-        cli_stack_warn(cli, &view);
-    r = check_placement(cli, n, &view, patience, err);
-    if (r == 0)
-        r = check_listening(n, &view, patience, err);
+    r = check_listening(n, &view, patience, err);
     *ret_is_over = r != 0;
     return r;
 }
@@ -416,8 +277,6 @@ static int look_at_newcomers(struct cli *cli, void *ctx, bool *ret_is_over, stru
     *ret_is_over = awaited == NULL;
     if (awaited != NULL && awaited->failed_at != 0)
         cli_progress(cli, "%s: waiting for it to start again, and to stay up", awaited->id);
-    else if (awaited != NULL && awaited->is_short)
-        cli_progress(cli, "%s: waiting for its instances. `mesos app info` says why", awaited->id);
     return 0;
 }
 
@@ -430,8 +289,7 @@ int cli_app_watch_new(struct cli *cli, struct app_watch *watch, struct error *er
     int r = cli_app_look_on(cli, look_at_newcomers, watch, err);
     bool is_down = false;
     for (struct newcomer *n = watch->all; n < watch->all + watch->count; n++)
-        is_down = is_down || ((n->failed_at != 0 || n->blocked_at != 0 || n->unready_count > 0) &&
-                              !n->is_settled);
+        is_down = is_down || ((n->failed_at != 0 || n->unready_count > 0) && !n->is_settled);
     if (r == 0 || is_down)
         return r;
     // The deployment has finished, and nothing is known against it.

@@ -415,7 +415,7 @@ static int run_app_scale(struct cli *cli, struct error *err)
     struct cli_stack stack = {0};
     int r = cli_stack_resolve(cli, instances == 0 ? &stack : NULL, err);
     if (r != 0 || stack.id != NULL)
-        return r != 0 ? r : cli_stack_stop(cli, &stack, err);
+        return r != 0 ? r : cli_stack_act(cli, &stack, "/stop", "Stopped", err);
     r = cli_pod_find(cli, cli->words[0], &pod, err);
     if (r != 0)
         return r;
@@ -449,7 +449,7 @@ static int run_app_restart(struct cli *cli, struct error *err)
     struct cli_stack stack;
     int r = cli_stack_resolve(cli, &stack, err);
     if (r != 0 || stack.id != NULL)
-        return r != 0 ? r : cli_stack_restart(cli, &stack, err);
+        return r != 0 ? r : cli_stack_act(cli, &stack, "/restart", "Restarted", err);
     r = cli_pod_find(cli, cli->words[0], &pod, err);
     if (r != 0)
         return r;
@@ -477,6 +477,9 @@ static int run_app_delete(struct cli *cli, struct error *err)
     int r = cli_stack_resolve(cli, &stack, err);
     if (r != 0 || stack.id != NULL)
         return r != 0 ? r : cli_stack_delete(cli, &stack, err);
+    if (cli_has_flag(cli, "volumes"))
+        return error_set(err, CLI_ERROR_USAGE,
+                         "--volumes is for a whole stack. `mesos volume remove` destroys a volume");
     r = cli_pod_find(cli, cli->words[0], &pod, err);
     if (r == 0 && pod == NULL)
         r = find_app(cli, &app, err);
@@ -660,7 +663,7 @@ const struct cli_command cli_app_commands[] = {
      .summary = "List an app's definitions, and what each one changed.",
      .help = "The newest comes first. `mesos app rollback` takes any of them. With VERSION, the "
              "command shows what has changed since then. With VERSION and -o json, it prints that "
-             "definition.",
+             "definition. For a stack, it lists the releases with their authors and outcomes.",
      .words = {ONE("APP", CLI_TEXT), OPTIONAL("VERSION", CLI_TEXT)},
      .flags = {AT_SERVICE, CLI_PROJECT_FLAG},
      .examples = {{"app versions shop/web", "its history"},
@@ -698,10 +701,14 @@ const struct cli_command cli_app_commands[] = {
                CLI_PROJECT_FLAG,
                FORCE,
                DRY_RUN,
-               {0, "pull", NULL, "For a stack: release the newest push of each image's tag.", NULL,
-                0},
+               {0, "pull", NULL,
+                "For a stack: release the newest push of each tag, but of a database's only if you "
+                "name its service.",
+                NULL, 0},
                {0, "rollback-on-failure", NULL,
-                "For a stack, with --wait: roll a failed deploy back.", NULL, 0},
+                "For a stack: the cluster rolls a failed release back.", NULL, 0},
+               {'m', "message", "TEXT", "For a stack's history. Default: the commit of a CI job.",
+                NULL, 0},
                {0, "no-restart", NULL, "Refuse the change if it would restart running instances.",
                 NULL, 0},
                UNTIL_DONE,
@@ -743,9 +750,10 @@ const struct cli_command cli_app_commands[] = {
      .run = run_app_scale},
     {.name = "app stop",
      .summary = "Stop an app or a stack, and remember its number of instances.",
-     .help = "Definitions, volumes and logs stay. A service stops before those that it depends on.",
+     .help = "Definitions, volumes and logs stay. A service stops before those that it depends on. "
+             "A stack waits for a one-time step that runs, unless you give --force.",
      .words = {ONE("APP", CLI_TEXT)},
-     .flags = {AT_SERVICE, CLI_PROJECT_FLAG, UNTIL_DONE},
+     .flags = APP_CHANGE_FLAGS,
      .examples = {{"app stop shop --wait", "a whole stack"}},
      .has_output = true,
      .has_ids = true,
@@ -754,7 +762,7 @@ const struct cli_command cli_app_commands[] = {
      .summary = "Start a stopped app or stack again.",
      .help = "Each service gets its number from before `mesos app stop`, in the order of the "
              "dependencies. A service that was scaled to 0 starts only if you name it, with one "
-             "instance. One-time steps do not run again.",
+             "instance. A one-time step runs only if it has not succeeded.",
      .words = {ONE("APP", CLI_TEXT)},
      .flags = {AT_SERVICE, CLI_PROJECT_FLAG, UNTIL_DONE},
      .examples = {{"app start shop --wait", "a whole stack"}},
@@ -765,9 +773,9 @@ const struct cli_command cli_app_commands[] = {
      .summary = "Replace all instances of an app with new ones.",
      .help = "The restart follows the app's upgrade strategy, so the app can stay available. "
              "An image's tag is resolved first, and a newer push runs. At a terminal, the command "
-             "asks before a newer push gets a volume. A whole stack keeps its images. The command "
-             "then waits for each service that others depend on, runs the one-time steps again, "
-             "and starts stopped services.",
+             "asks before a newer push gets a volume. A whole stack keeps its images, restarts "
+             "in the order of its dependencies, runs the one-time steps again, and starts stopped "
+             "services.",
      .words = {ONE("APP", CLI_TEXT)},
      .flags = {AT_SERVICE,
                CLI_PROJECT_FLAG,
@@ -783,7 +791,8 @@ const struct cli_command cli_app_commands[] = {
      .summary = "Return an app to an earlier definition.",
      .help = "VERSION is one that `mesos app versions` lists. Default: the last definition that "
              "differs from the current one. The number of instances stays as it is. APP may be a "
-             "whole stack, whose one-time steps do not run again.",
+             "whole stack, which returns to its last good release, or to the one with that number. "
+             "Its one-time steps do not run again.",
      .words = {ONE("APP", CLI_TEXT), OPTIONAL("VERSION", CLI_TEXT)},
      .flags = {AT_SERVICE, CLI_PROJECT_FLAG, FORCE, DRY_RUN, UNTIL_DONE},
      .examples = {{"app rollback shop/web --wait", "return to the previous definition, and wait"}},
@@ -795,7 +804,12 @@ const struct cli_command cli_app_commands[] = {
      .help = "Its instances get their grace period. Its own persistent volumes are destroyed, and "
              "its named volumes are kept. APP may be a whole stack.",
      .words = {ONE("APP", CLI_TEXT)},
-     .flags = {AT_SERVICE, CLI_PROJECT_FLAG, UNTIL_DONE, YES},
+     .flags = {AT_SERVICE,
+               CLI_PROJECT_FLAG,
+               UNTIL_DONE,
+               {'v', "volumes", NULL, "For a stack: also destroy its own volumes, with their data.",
+                NULL, 0},
+               YES},
      .examples = {{"app delete shop/web", "ask for confirmation first"},
                   {"app delete shop/web -y", "skip the confirmation"}},
      .has_output = true,

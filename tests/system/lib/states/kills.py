@@ -90,5 +90,5 @@ def check(site: Site) -> None:
     for name, folder in FOLDERS.items():
         if name != "start_service" or site.release >= 2:
             copy, = folder.glob("*.before-upgrade-*")
-            assert copy.match("*.before-upgrade-to-2-????????.db")
+            assert copy.match("*.before-upgrade-to-?-????????.db")
             assert count_attempts(folder) >= STEPS_MIN and copy.stat().st_mode & 0o077 == 0, (copy, count_attempts(folder))

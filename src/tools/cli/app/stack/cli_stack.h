@@ -13,10 +13,6 @@
 // Gives the translated apps their owner, label and volume names.
 void cli_stack_qualify(struct arena *arena, const struct compose_stack *file, const char *owner,
                        struct cli_stack *ret_stack);
-// Returns the file's group, and in it the deployed services whose profiles are off, as they are.
-// A deploy would run a failed step again, so without `keeps_failed` it is left out, with a warning.
-struct json_tree *cli_stack_keep_inactive(struct cli *cli, const struct cli_stack *stack,
-                                          const struct compose_stack *file, bool keeps_failed);
 
 // ---- stack_uploads.c ----
 
@@ -25,32 +21,36 @@ int cli_stack_name_uploads(struct cli *cli, const char *owner, const struct comp
                            struct error *err);
 int cli_stack_upload(struct cli *cli, const struct cli_stack *stack,
                      const struct compose_stack *file, struct error *err);
-// Removes old uploads that neither `file` nor the stack's apps use; all uploads if `file` is NULL.
-// A failure is only a warning.
-void cli_stack_prune(struct cli *cli, const struct cli_stack *stack,
-                     const struct compose_stack *file);
-
-// ---- stack_images.c ----
-
-// Fails or warns if the registry answers that it lacks an image that is new to the stack.
-int cli_stack_check_new_images(struct cli *cli, const struct cli_stack *stack,
-                               const struct json_tree *group, struct error *err);
-// Sets `imageDigests` in the group that a deploy will send.
-int cli_stack_pin_images(struct cli *cli, const struct cli_stack *stack, struct json_tree *group,
-                         struct error *err);
+// Removes the uploads that no release needs; all of them if `is_deleted`. A failure is a warning.
+void cli_stack_prune(struct cli *cli, const struct cli_stack *stack, bool is_deleted);
 
 // ---- stack_deploy.c ----
 
 // `text` is that of the first word's file, or NULL for a directory.
-int cli_stack_deploy(struct cli *cli, const char *text, double patience, struct error *err);
-// Prepares a change of the group by `body`. With --wait, it watches the apps of `next_apps`.
-struct cli_change cli_stack_change(struct cli *cli, const struct cli_stack *stack,
-                                   const struct json_tree *body, const struct json_tree *next_apps);
+int cli_stack_deploy(struct cli *cli, const char *text, struct error *err);
 
-// ---- stack_stop.c ----
+// ---- stack_release.c ----
 
-int cli_stack_stop(struct cli *cli, const struct cli_stack *stack, struct error *err);
-int cli_stack_restart(struct cli *cli, const struct cli_stack *stack, struct error *err);
+struct cli_release {
+    const char *method, *rest; // `rest` follows the stack's path
+    const char *body;          // may be NULL
+    // These are set by cli_stack_release.
+    const struct json_tree *last; // the release as it was last seen; NULL: none was made
+    bool has_changed;
+};
+// Sends the request, and waits until its tags are resolved; with --wait, until it has ended. With
+// --dry-run, it shows what would change.
+int cli_stack_release(struct cli *cli, const struct cli_stack *stack, struct cli_release *release,
+                      struct error *err);
+// Prints the last line about a release. Returns `code`, which is the command's result.
+int cli_stack_report(struct cli *cli, const struct cli_stack *stack,
+                     const struct cli_release *release, int code, const char *done);
+// Both of these, for a POST.
+int cli_stack_act(struct cli *cli, const struct cli_stack *stack, const char *rest,
+                  const char *done, struct error *err);
+// Waits until the service judges a change of one app of a stack. `answer` is that of the change.
+int cli_stack_await_service(struct cli *cli, const char *id, const struct json_tree *answer,
+                            struct error *err);
 
 // ---- stack_commands.c, stack_rollback.c ----
 
@@ -60,12 +60,10 @@ int cli_stack_info(struct cli *cli, struct cli_stack *stack, struct error *err);
 int cli_stack_view(struct cli *cli, const char *id, struct app_view *ret_view, struct error *err);
 // The view of the stack, app or pod that the first word names.
 int cli_stack_view_named(struct cli *cli, struct app_view *ret_view, struct error *err);
-// Fails if the group has more than the stack. A deletion or rollback of the group could delete that
-// too, with persistent volumes.
-int cli_stack_check_only_services(struct cli *cli, const struct cli_stack *stack,
-                                  struct error *err);
+int cli_stack_read(struct cli *cli, const struct cli_stack *stack, struct json_tree **ret_record,
+                   struct error *err); // with its releases
 int cli_stack_delete(struct cli *cli, const struct cli_stack *stack, struct error *err);
 int cli_stack_versions(struct cli *cli, const struct cli_stack *stack, struct error *err);
-// Chooses the version itself if `version` is NULL.
+// `version` is a release's number or time, or NULL for the last good one.
 int cli_stack_rollback(struct cli *cli, const struct cli_stack *stack, const char *version,
                        struct error *err);

@@ -129,56 +129,54 @@ int cli_stack_view_named(struct cli *cli, struct app_view *ret_view, struct erro
 
 // ---- deleting ----
 
-static void tell_kept_volumes(struct cli *cli, const struct cli_stack *stack)
+int cli_stack_read(struct cli *cli, const struct cli_stack *stack, struct json_tree **ret_record,
+                   struct error *err)
 {
-    AUTO_BUF struct buf names = BUF_INIT;
-    struct map seen = MAP_INIT;
-    JSON_TREE_FOREACH (stack->apps, app)
-        JSON_TREE_FOREACH (json_tree_get(json_tree_get(app, "container"), "volumes"), one)
-            if (json_tree_has(one, "volume") &&
-                map_put(&seen, json_tree_text(one, "volume"), one) == NULL)
-                buf_printf(&names, "%s%s", names.size > 0 ? ", " : "",
-                           json_tree_text(one, "volume"));
-    map_free(&seen);
-    if (names.size > 0)
-        cli_say(cli, "Its volumes are kept: %s. `mesos volume remove` destroys a volume",
-                names.data);
+    return cli_app_ask(cli, "GET", cli_app_path(cli, "/v2/stacks", stack->id, ""), NULL, ret_record,
+                       err);
 }
 
-int cli_stack_check_only_services(struct cli *cli, const struct cli_stack *stack, struct error *err)
+// Returns the names of the mounted volumes that `names` has, or that it lacks; or NULL.
+static const char *name_volumes(struct cli *cli, const struct cli_stack *stack,
+                                const struct json_tree *names, bool are_listed)
 {
-    struct json_tree *group;
-    int r =
-        cli_app_ask(cli, "GET", cli_app_path(cli, "/v2/groups", stack->id, ""), NULL, &group, err);
-    if (r != 0)
-        return r;
-    bool has_more = json_tree_get(group, "groups")->count + json_tree_get(group, "pods")->count > 0;
-    JSON_TREE_FOREACH (json_tree_get(group, "apps"), app)
-        has_more |= !cli_stack_has_app(app) || cli_app_has_volumes(app);
-    return has_more
-               ? error_set(err, CLI_ERROR_FAILED,
-                           "The group %s has more than the stack. Name the services one by one",
-                           stack->id)
-               : 0;
+    AUTO_BUF struct buf text = BUF_INIT;
+    struct map seen = MAP_INIT, listed = MAP_INIT;
+    JSON_TREE_FOREACH (names, one)
+        map_put(&listed, one->text ?: "", one);
+    JSON_TREE_FOREACH (stack->apps, app) {
+        JSON_TREE_FOREACH (json_tree_get(json_tree_get(app, "container"), "volumes"), one) {
+            const char *name = json_tree_get(one, "volume")->text;
+            if (name != NULL && map_has(&listed, name) == are_listed &&
+                map_put(&seen, name, one) == NULL)
+                buf_printf(&text, "%s%s", text.size > 0 ? ", " : "", name);
+        }
+    }
+    map_free(&seen);
+    map_free(&listed);
+    return arena_strdup(cli->arena, text.data);
 }
 
 int cli_stack_delete(struct cli *cli, const struct cli_stack *stack, struct error *err)
 {
-    const struct cli_change change = {
-        .method = "DELETE",
-        .target = cli_app_path(cli, "/v2/groups", stack->id, "?force=true"),
-        .id = stack->id,
-        .done = "Deleted",
-    };
-    int r = cli_stack_check_only_services(cli, stack, err);
-    if (r == 0)
+    struct json_tree *record = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL);
+    int r = cli_has_flag(cli, "volumes") ? cli_stack_read(cli, stack, &record, err) : 0;
+    const char *doomed = name_volumes(cli, stack, json_tree_get(record, "volumes"), true);
+    const char *kept = name_volumes(cli, stack, json_tree_get(record, "volumes"), false);
+    struct cli_release release = {.method = "DELETE",
+                                  .rest = doomed != NULL ? "?volumes=true" : ""};
+    if (r == 0 && doomed != NULL)
+        r = cli_confirm(cli, err, "Delete the stack %s, and destroy the data in %s?", stack->id,
+                        doomed);
+    else if (r == 0)
         r = cli_confirm(cli, err, "Delete all services of the stack %s, and keep its volumes?",
                         stack->id);
     if (r == 0)
-        r = cli_app_change(cli, &change, err);
-    if (r != 0)
+        r = cli_stack_release(cli, stack, &release, err);
+    if (cli_stack_report(cli, stack, &release, r, "Deleted") != 0)
         return r;
-    cli_stack_prune(cli, stack, NULL);
-    tell_kept_volumes(cli, stack);
+    cli_stack_prune(cli, stack, true);
+    if (kept != NULL)
+        cli_say(cli, "These volumes are kept: %s. `mesos volume remove` destroys a volume", kept);
     return 0;
 }

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `mesos app deploy` for a Compose file. Nothing is uploaded or changed before the service has
-// accepted a dry run, and the user has agreed to delete the services that the file lacks.
+// `mesos app deploy` for a Compose file. It makes the checks that need the local files, asks
+// before a service is deleted, uploads the files, and sends the apps as one release.
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/text.h"
 #include "cli/app/cli_compose.h"
@@ -13,37 +14,11 @@
 #include "cli/app/stack/cli_stack.h"
 #include "cli/frame/shared/cli_owner.h"
 
-// A corrected file replaces an unfinished deployment, but interrupts no migration unasked.
-static bool may_force(const struct cli *cli, const struct cli_stack *stack)
-{
-    JSON_TREE_FOREACH (stack->apps, app)
-        if (json_tree_has(app, "runOnce") && json_tree_get(app, "tasks")->count > 0)
-            return cli_has_flag(cli, "force");
-    return true;
-}
-
-struct cli_change cli_stack_change(struct cli *cli, const struct cli_stack *stack,
-                                   const struct json_tree *body, const struct json_tree *next_apps)
-{
-    struct json_tree *ids = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
-    JSON_TREE_FOREACH (next_apps, app)
-        json_tree_add(ids, json_tree_new(cli->arena, JSON_TREE_TEXT, json_tree_text(app, "id")));
-    return (struct cli_change){
-        .method = "PUT",
-        .target = arena_printf(cli->arena, "/v2/groups?force=%s",
-                               may_force(cli, stack) ? "true" : "false"),
-        .body = cli_json_text(cli, body),
-        .id = stack->id,
-        .created = ids,
-        .patience = CLI_APP_PATIENCE_S,
-    };
-}
-
 static int check_cluster(struct cli *cli, const struct cli_stack *stack,
                          const struct compose_stack *file, struct error *err)
 {
     JSON_TREE_FOREACH (stack->apps, app)
-        if (!cli_stack_has_app(app) || cli_app_is_outline(app))
+        if (cli_stack_has_app(app) && cli_app_is_outline(app))
             return error_set(
                 err, CLI_ERROR_FAILED,
                 "%s exists, and is no service of your stack. Choose another name with --stack",
@@ -148,95 +123,129 @@ static void tell_scaling(struct cli *cli, const struct json_tree *former_apps,
     }
 }
 
-static int read_newest_version(struct cli *cli, const struct cli_stack *stack,
-                               const char **ret_version, struct error *err)
+static void add_ids(struct cli *cli, const struct cli_stack *stack, const struct json_tree *names,
+                    struct json_tree *ids)
 {
-    struct json_tree *versions;
-    int r = cli_app_ask(cli, "GET", cli_app_path(cli, "/v2/groups", stack->id, "/versions"), NULL,
-                        &versions, err);
-    if (r == 0)
-        *ret_version = versions->count > 0 ? versions->first->text : NULL;
+    JSON_TREE_FOREACH (names, one)
+        json_tree_add(ids, json_tree_new(cli->arena, JSON_TREE_TEXT,
+                                         arena_printf(cli->arena, "%s/%s", stack->id,
+                                                      compose_make_id(cli->arena, one->text))));
+}
+
+// Returns the message for the history: the flag's, or the commit of a CI job; or NULL.
+static const char *find_message(const struct cli *cli)
+{
+    return cli_flag_value(cli, "message") ?: getenv("CI_COMMIT_SHA") ?: getenv("GITHUB_SHA");
+}
+
+static struct json_tree *make_request(struct cli *cli, const struct cli_stack *stack,
+                                      const struct compose_stack *file)
+{
+    struct arena *arena = cli->arena;
+    struct json_tree *request = json_tree_new(arena, JSON_TREE_OBJECT, NULL);
+    struct json_tree *kept = json_tree_new(arena, JSON_TREE_ARRAY, NULL);
+    struct json_tree *pulled = json_tree_new(arena, JSON_TREE_ARRAY, NULL);
+    bool pulls = cli_has_flag(cli, "pull");
+    // A script that neither waits nor pulls may push after its deploy.
+    bool needs_images =
+        pulls || cli_has_flag(cli, "wait") || (isatty(STDIN_FILENO) && isatty(STDERR_FILENO));
+    add_ids(cli, stack, file->inactive, kept);
+    if (pulls) {
+        add_ids(cli, stack, file->named, pulled);
+        add_ids(cli, stack, file->built, pulled);
+    }
+    json_tree_set(request, "apps", json_tree_copy(arena, json_tree_get(file->group, "apps")));
+    json_tree_set(request, "keep", kept);
+    json_tree_set(request, "pull", json_tree_new_bool(arena, pulls));
+    json_tree_set(request, "pullServices", pulled);
+    json_tree_set(request, "allowMissingImages",
+                  json_tree_new_bool(arena, !needs_images || cli_has_flag(cli, "force")));
+    json_tree_set(
+        request, "rollbackOnFailure",
+        json_tree_new_bool(arena, file->rolls_back || cli_has_flag(cli, "rollback-on-failure")));
+    json_tree_set(request, "externalVolumes", json_tree_copy(arena, file->external_volumes));
+    if (cli_has_flag(cli, "watch"))
+        json_tree_set(
+            request, "watchSeconds",
+            json_tree_new_integer(arena, strtoll(cli_flag_value(cli, "watch"), NULL, 10)));
+    if (find_message(cli) != NULL)
+        json_tree_set(request, "message", json_tree_new(arena, JSON_TREE_TEXT, find_message(cli)));
+    return request;
+}
+
+static int confirm_removals(struct cli *cli, const struct cli_stack *stack,
+                            struct json_tree *request, struct error *err)
+{
+    AUTO_BUF struct buf ids = BUF_INIT;
+    JSON_TREE_FOREACH (stack->apps, app) {
+        const char *id = json_tree_text(app, "id");
+        bool stays = !cli_stack_has_app(app) ||
+                     cli_stack_find_app(json_tree_get(request, "apps"), id) != NULL;
+        JSON_TREE_FOREACH (json_tree_get(request, "keep"), one)
+            stays |= strcmp(one->text, id) == 0;
+        if (!stays)
+            buf_printf(&ids, "%s%s", ids.size > 0 ? ", " : "", cli_clean(cli->arena, id));
+    }
+    int r = ids.size > 0 ? cli_confirm(cli, err, "The file lacks %s. Delete that?", ids.data) : 0;
+    if (r == 0 && ids.size > 0)
+        fprintf(stderr, "Deleting what the file lacks: %s\n", ids.data);
+    json_tree_set(request, "removeOrphans",
+                  json_tree_new_bool(cli->arena, ids.size > 0 || cli_has_flag(cli, "yes")));
     return r;
 }
 
-// Returns a PATCH that gives the services their former numbers, which no version restores.
-static struct json_tree *find_rescaled(struct cli *cli, const struct json_tree *former_apps,
-                                       const struct json_tree *apps)
+// Prints the services' warnings and addresses, once their routes are served.
+static int tell_addresses(struct cli *cli, struct cli_stack *stack,
+                          const struct compose_stack *file, bool has_changed, struct error *err)
 {
-    struct json_tree *list = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
-    JSON_TREE_FOREACH (former_apps, former) {
-        const struct json_tree *now = cli_stack_find_app(apps, json_tree_text(former, "id"));
-        if (now == NULL || json_tree_has(now, "runOnce") || json_tree_has(now, "scheduler") ||
-            json_tree_integer(now, "instances") == json_tree_integer(former, "instances"))
-            continue;
-        struct json_tree *one = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL);
-        json_tree_set(one, "id", json_tree_copy(cli->arena, json_tree_get(former, "id")));
-        json_tree_set(one, "instances",
-                      json_tree_copy(cli->arena, json_tree_get(former, "instances")));
-        json_tree_add(list, one);
+    int r = has_changed ? cli_stack_read_apps(cli, stack, err) : 0;
+    JSON_TREE_FOREACH (stack->apps, app) {
+        struct app_view view;
+        struct error ignored; // it was deleted meanwhile
+        if (has_changed && cli_app_view(cli, json_tree_text(app, "id"), &view, &ignored) == 0)
+            cli_stack_warn(cli, &view);
+        if (cli->output != CLI_JSON && !cli->ids_only)
+            cli_put_ports(cli, app);
     }
-    return list;
+    return r != 0 ? r : cli_ingress_await(cli, file->group, err);
 }
 
-// For --rollback-on-failure: returns to the version `before`, and to the numbers in `stack`. A
-// deploy that has changed nothing is not undone. Returns `code`.
-static int undo(struct cli *cli, struct cli_stack *stack, const char *before, int code,
-                struct error *err)
+static int release(struct cli *cli, struct cli_stack *stack, const struct compose_stack *file,
+                   struct error *err)
 {
-    const struct json_tree *former_apps = stack->apps;
-    const char *newest = NULL;
-    struct error own;
-    int r = cli_stack_read_apps(cli, stack, &own);
-    if (r == 0)
-        r = read_newest_version(cli, stack, &newest, &own);
-    const struct json_tree *rescaled = find_rescaled(cli, former_apps, stack->apps);
-    if (r == 0 && text_is_equal(newest, before) && rescaled->count == 0)
-        return code;
-    fprintf(stderr, "%s\n", cli_clean(cli->arena, err->text));
-    if (r == 0 && rescaled->count > 0)
-        r = cli_app_ask(cli, "PATCH", "/v2/apps?force=true", cli_json_text(cli, rescaled), NULL,
-                        &own);
-    if (r == 0)
-        r = cli_stack_rollback(cli, stack, before, &own);
-    return r == 0 ? error_set(err, code, "The deploy has failed, and was rolled back")
-                  : error_set(err, code, "The deploy has failed, and so has its rollback: %s",
-                              own.text);
-}
-
-static int apply(struct cli *cli, struct cli_stack *stack, const struct compose_stack *file,
-                 const struct cli_change *change, struct error *err)
-{
-    const struct json_tree *whole = cli_stack_keep_inactive(cli, stack, file, true);
-    const char *before = NULL; // the version that a failure returns to
-    int r = cli_app_confirm_group(cli, cli_json_text(cli, whole), err);
-    if (r == 0 && cli_has_flag(cli, "rollback-on-failure") && stack->apps->count > 0)
-        r = read_newest_version(cli, stack, &before, err);
+    struct json_tree *request = make_request(cli, stack, file);
+    bool is_dry = cli_has_flag(cli, "dry-run");
+    int r = is_dry ? 0 : confirm_removals(cli, stack, request, err);
+    if (r == 0 && !is_dry)
+        r = cli_stack_upload(cli, stack, file, err);
     if (r != 0)
         return r;
-    JSON_TREE_FOREACH (json_tree_get(file->group, "apps"), next)
-        tell_scaling(cli, stack->apps, next);
-    cli_stack_prune(cli, stack, file);
-    r = cli_stack_upload(cli, stack, file, err);
-    if (r == 0)
-        r = cli_app_change(cli, change, err);
-    if (r != 0 && before != NULL)
-        return undo(cli, stack, before, r, err);
-    if (r != 0 || !cli_has_flag(cli, "wait"))
-        return r;
-    r = cli_stack_read_apps(cli, stack, err);
-    if (r == 0 && cli->output != CLI_JSON && !cli->ids_only)
-        JSON_TREE_FOREACH (stack->apps, app)
-            cli_put_ports(cli, app);
-    return r;
+    if (!is_dry)
+        JSON_TREE_FOREACH (json_tree_get(file->group, "apps"), next)
+            tell_scaling(cli, stack->apps, next);
+    struct cli_release sent = {.method = "PUT",
+                               .rest = cli_has_flag(cli, "no-restart") ? "?restart=false" : "",
+                               .body = cli_json_text(cli, request)};
+    r = cli_stack_release(cli, stack, &sent, err);
+    if (sent.has_changed)
+        cli_stack_prune(cli, stack, false);
+    if (r == 0 && !is_dry && cli_has_flag(cli, "wait"))
+        r = tell_addresses(cli, stack, file, sent.has_changed, err);
+    const char *done =
+        cli_has_flag(cli, "wait")
+            ? arena_printf(cli->arena, "The stack %s is as the file says", stack->id)
+            : arena_printf(
+                  cli->arena,
+                  "The stack is accepted. `mesos app info %s` shows its state and addresses",
+                  stack->id);
+    return cli_stack_report(cli, stack, &sent, r, done);
 }
 
-int cli_stack_deploy(struct cli *cli, const char *text, double patience, struct error *err)
+int cli_stack_deploy(struct cli *cli, const char *text, struct error *err)
 {
     struct compose_stack *file;
     struct cli_stack stack;
     const char *owner = NULL;
-    if (cli_has_flag(cli, "rollback-on-failure") && !cli_has_flag(cli, "wait"))
-        return error_set(err, CLI_ERROR_USAGE, "--rollback-on-failure needs --wait");
     int r = cli_compose_read(cli, text, &file, err);
     if (r == 0)
         r = cli_owner(cli, &owner, err);
@@ -252,26 +261,5 @@ int cli_stack_deploy(struct cli *cli, const char *text, double patience, struct 
         r = check_binds(&stack, file, err);
     if (r == 0 && !cli_has_flag(cli, "force"))
         r = cli_app_check_sizes(cli, json_tree_get(file->group, "apps"), err);
-    if (r == 0 && !cli_has_flag(cli, "force"))
-        r = cli_stack_check_new_images(cli, &stack, file->group, err);
-    if (r == 0)
-        r = cli_stack_pin_images(cli, &stack, file->group, err);
-    if (r != 0)
-        return r;
-    struct cli_change change =
-        cli_stack_change(cli, &stack, cli_stack_keep_inactive(cli, &stack, file, false),
-                         json_tree_get(file->group, "apps"));
-    if (cli_has_flag(cli, "no-restart"))
-        change.target = arena_printf(cli->arena, "%s&restart=false", change.target);
-    change.patience = patience;
-    change.created = patience > 0 ? change.created : NULL;
-    change.done =
-        cli_has_flag(cli, "wait")
-            ? arena_printf(cli->arena, "The stack %s is as the file says", stack.id)
-            : arena_printf(
-                  cli->arena,
-                  "The stack is accepted. `mesos app info %s` shows its state and addresses",
-                  stack.id);
-    return cli_has_flag(cli, "dry-run") ? cli_app_preview(cli, &change, err)
-                                        : apply(cli, &stack, file, &change, err);
+    return r != 0 ? r : release(cli, &stack, file, err);
 }

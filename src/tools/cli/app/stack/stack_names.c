@@ -3,7 +3,6 @@
 // All owners share the ids of apps and the names of volumes. So a stack's ids and names begin with
 // its owner's namespace.
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -96,44 +95,4 @@ void cli_stack_qualify(struct arena *arena, const struct compose_stack *file, co
     JSON_TREE_FOREACH (apps, app)
         keep_together(arena, apps, app);
     *ret_stack = (struct cli_stack){.id = id, .name = file->name, .owner = owner};
-}
-
-// Whether a service that the file does not define waits for the step, and so must not lose it.
-static bool is_awaited(const struct cli_stack *stack, const struct compose_stack *file,
-                       const char *id)
-{
-    JSON_TREE_FOREACH (stack->apps, app)
-        if (has_text(json_tree_get(app, "dependencies"), id) &&
-            cli_stack_find_app(json_tree_get(file->group, "apps"), json_tree_text(app, "id")) ==
-                NULL)
-            return true;
-    return false;
-}
-
-struct json_tree *cli_stack_keep_inactive(struct cli *cli, const struct cli_stack *stack,
-                                          const struct compose_stack *file, bool keeps_failed)
-{
-    struct arena *arena = cli->arena;
-    struct json_tree *group = json_tree_copy(arena, file->group);
-    JSON_TREE_FOREACH (file->inactive, name) {
-        const char *id =
-            arena_printf(arena, "%s/%s", stack->id, compose_make_id(arena, name->text));
-        JSON_TREE_FOREACH (stack->apps, app) {
-            if (strcmp(json_tree_text(app, "id"), id) != 0)
-                continue;
-            if (!keeps_failed && strcmp(cli_app_once_state(app), "failed") == 0 &&
-                !is_awaited(stack, file, id)) {
-                fprintf(
-                    stderr,
-                    "Warning: %s has failed, and its profile is off, so the deploy removes it\n",
-                    cli_clean(arena, id));
-                continue;
-            }
-            struct json_tree *kept = json_tree_copy(arena, app);
-            json_tree_remove(kept, "version"); // with it, the app would count as a backup's
-            json_tree_remove(kept, "tasks");
-            json_tree_add(json_tree_find(group, "apps"), kept);
-        }
-    }
-    return group;
 }

@@ -122,8 +122,8 @@ bool cli_app_has_ended_well(const struct app_view *view, const struct app_task *
 
 // ---- waiting (cli_app_wait.c) ----
 
-// Returns why an instance finds no node, or NULL if none waits for a node.
-const char *cli_app_tell_wait(struct cli *cli, const struct app_view *view);
+// Shows what the deployment waits for, and new failures. `waited` is in seconds.
+void cli_app_show_deployment(struct cli *cli, const char *deployment, double waited);
 double cli_app_count_not_listening(const struct app_view *view); // of its current instances
 // Puts an entry of the queue's `rejectSummaryLastOffers` into words.
 const char *cli_app_name_lack(struct arena *arena, const struct json_tree *why);

@@ -16,25 +16,32 @@
 #include "remote/cli_progress.h"
 #include "remote/cli_warning_codes.h"
 
-enum { LOOK_EVERY = 3, UNHEALTHY_AFTER = 30, FAILURES_MAX = 100 }; // rounds
-enum { ROUNDS_PER_BUSY_S = 15 }; // large apps are looked at less often, to spare the service
-enum { ENDING_SHOWN = 3 };       // tasks of an app
+#define PAUSE_MIN_S 0.01
+#define PAUSE_MAX_S 0.3
+
+enum { LOOK_EVERY_S = 1, UNHEALTHY_AFTER_S = 9, FAILING_MAX_S = 30 };
+enum { REST_PER_BUSY_S = 5 }; // large apps are looked at less often, to spare the service
+enum { ENDING_SHOWN = 3 };    // tasks of an app
 
 int cli_app_look_on(struct cli *cli, cli_app_look_fn *look, void *ctx, struct error *err)
 {
-    const struct timespec pause = {.tv_nsec = 300 * 1000 * 1000};
-    unsigned failures = 0; // in a row; the service may be restarting or failing over
+    double begun = cli_now(), looked = begun;
+    double failing = 0; // for so long, in pauses; the service may be restarting or failing over
     for (;;) {
         bool is_over = false;
-        nanosleep(&pause, NULL);
+        // A pause adds at most a tenth to the wait. A look that the service has held needs none.
+        double pause = fmin(fmax((cli_now() - begun) / 10, PAUSE_MIN_S), PAUSE_MAX_S);
+        double left = fmin(fmax(looked + pause - cli_now(), 0), pause);
+        nanosleep(&(struct timespec){.tv_nsec = (long)(left * 1e9)}, NULL);
+        looked = cli_now();
         // Waiting may take days, so each poll gets its own arena.
         struct arena *arena = TAKE_PTR(cli->arena);
         cli->arena = arena_new(0, 0);
         int r = look(cli, ctx, &is_over, err);
         arena_free(cli->arena);
         cli->arena = arena;
-        failures = r != 0 ? failures + 1 : 0;
-        if (is_over || r == CLI_ERROR_DENIED || failures > FAILURES_MAX)
+        failing = r != 0 ? failing + pause : 0;
+        if (is_over || r == CLI_ERROR_DENIED || failing > FAILING_MAX_S)
             return r;
     }
 }
@@ -142,24 +149,8 @@ static const struct json_tree *find_waiting(const struct json_tree *queue,
     JSON_TREE_FOREACH (json_tree_get(queue, "queue"), item)
         if (strcmp(json_tree_text(json_tree_get(item, view->is_pod ? "pod" : "app"), "id"),
                    view->id) == 0)
-            return item;
+            return json_tree_number(item, "count") > 0 ? item : NULL; // it may only pull an image
     return NULL;
-}
-
-const char *cli_app_tell_wait(struct cli *cli, const struct app_view *view)
-{
-    AUTO_BUF struct buf text = BUF_INIT;
-    struct json_tree *queue;
-    struct error ignored; // the next look tells
-    if (cli_app_ask(cli, "GET", "/v2/queue", NULL, &queue, &ignored) != 0)
-        return NULL;
-    const struct json_tree *item = find_waiting(queue, view);
-    // The service gives its message once the offers have had time to arrive.
-    if (item == NULL || json_tree_number(item, "count") == 0 ||
-        !json_tree_has(json_tree_get(item, "processedOffersSummary"), "message"))
-        return NULL;
-    put_reasons(item, &text);
-    return arena_strdup(cli->arena, text.data);
 }
 
 // While new instances are not all there, the surplus is that of an update.
@@ -310,7 +301,7 @@ struct waiting {
     const char *deployment; // NULL: any that affects `pod`
     const char *pod;
     const struct app_watcher *watcher; // may be NULL
-    unsigned round, next_look;
+    double begun, next_look;
     struct why why; // as last found
     struct buf first_failure;
 };
@@ -358,17 +349,17 @@ static int look_at_deployment(struct cli *cli, void *ctx, bool *ret_is_over, str
         cli_progress(cli, "Waiting for mesos-marathon, which does not answer");
     if (r != 0 || one == NULL || (cli->ids_only && w->watcher == NULL))
         return r;
-    if (++w->round >= w->next_look) {
+    if (cli_now() >= w->next_look) {
         double began = cli_now();
         buf_free(&w->why.text);
         w->why = (struct why){.tells_failures = true,
-                              .tells_unhealthy = w->round >= UNHEALTHY_AFTER,
+                              .tells_unhealthy = began - w->begun >= UNHEALTHY_AFTER_S,
                               .first_failure = &w->first_failure,
                               .watcher = w->watcher};
         r = find_why(cli, one, &w->why, err);
         *ret_is_over = w->why.is_given_up;
         double busy = fmin(fmax(cli_now() - began, 0), 10);
-        w->next_look = w->round + LOOK_EVERY + (unsigned)(busy * ROUNDS_PER_BUSY_S);
+        w->next_look = cli_now() + LOOK_EVERY_S + busy * REST_PER_BUSY_S;
     }
     if (r == 0)
         show_progress(cli, &w->why);
@@ -377,6 +368,8 @@ static int look_at_deployment(struct cli *cli, void *ctx, bool *ret_is_over, str
 
 static int wait_for(struct cli *cli, struct waiting *waiting, struct error *err)
 {
+    waiting->begun = cli_now();
+    waiting->next_look = waiting->begun + PAUSE_MAX_S; // offers take a moment
     int r = cli_app_look_on(cli, look_at_deployment, waiting, err);
     buf_free(&waiting->why.text);
     buf_free(&waiting->first_failure);
@@ -394,6 +387,18 @@ int cli_app_wait_with(struct cli *cli, const char *deployment, const char *pod,
 {
     struct waiting waiting = {.deployment = deployment, .pod = pod, .watcher = watcher};
     return wait_for(cli, &waiting, err);
+}
+
+void cli_app_show_deployment(struct cli *cli, const char *deployment, double waited)
+{
+    struct waiting w = {.deployment = deployment, .begun = cli_now() - waited};
+    struct error ignored; // the caller's own request tells
+    bool is_over;
+    (void)look_at_deployment(cli, &w, &is_over, &ignored);
+    if (is_over)
+        cli_progress(cli, "Watching the instances");
+    buf_free(&w.why.text);
+    buf_free(&w.first_failure);
 }
 
 int cli_app_put_change(struct cli *cli, const struct json_tree *app, struct error *err)

@@ -94,8 +94,8 @@ int cli_job_read_file(struct cli *cli, size_t size_max, char **ret_text,
 // ---- deployments (cli_app_wait.c) ----
 
 int cli_app_wait(struct cli *cli, const char *deployment, struct error *err); // until it ends
-// Polls `look` a few times a second until it sets `ret_is_over`, and returns that call's result.
-// Gives up after half a minute of errors.
+// Polls `look`, at first quickly and later a few times a second, until it sets `ret_is_over`, and
+// returns that call's result. Gives up after half a minute of errors.
 typedef int cli_app_look_fn(struct cli *cli, void *ctx, bool *ret_is_over, struct error *err);
 int cli_app_look_on(struct cli *cli, cli_app_look_fn *look, void *ctx, struct error *err);
 // Fails if the app or group that the request changed is gone, or was changed after `version`. If an

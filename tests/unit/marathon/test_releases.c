@@ -1,0 +1,339 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The releases of a stack: db, a step that needs it, and web, which needs the step.
+
+#include "member_stories.h"
+
+#define SERVICE "'cpus':0.1,'portDefinitions':[],'labels':{'MESOS_STACK':'s'}"
+#define UNDOES "'rollbackOnFailure':true,"
+
+static int64_t number_of(const struct world *w)
+{
+    return json_tree_integer(json_tree_get(w->json, "release"), "number");
+}
+
+// The step's command is the schema's name.
+static int64_t deploy(struct world *w, const char *options, const char *schema, const char *web)
+{
+    expect_answer(w, "PUT", "/v2/stacks/s",
+                  FORMAT(w,
+                         "{%s'apps':[{'id':'db','cmd':'db'," SERVICE "},"
+                         "{'id':'step','cmd':'%s','runOnce':{},'dependencies':['db']," SERVICE "},"
+                         "{'id':'web','cmd':'%s','instances':2,'dependencies':['step']," SERVICE
+                         "}]}",
+                         options, schema, web),
+                  200, "");
+    return number_of(w);
+}
+
+static int64_t order(struct world *w, const char *verb)
+{
+    expect_answer(w, "POST", FORMAT(w, "/v2/stacks/s/%s", verb), "", 200, "");
+    return number_of(w);
+}
+
+// A task ends at once with the command "bad". A step with another command ends well.
+static void run(struct world *w, int seconds)
+{
+    for (int turn = 0; turn < 10 * seconds; turn++) {
+        world_turn(w, 1);
+        for (struct world_task *t = w->tasks; t < w->tasks + w->task_count; t++) {
+            if (t->is_over || t->state != TASK(RUNNING))
+                continue;
+            if (strcmp(t->info->command->value, "bad") == 0)
+                world_end_task(w, t, TASK(FAILED));
+            else if (text_starts_with(t->id, "s_step") &&
+                     strcmp(t->info->command->value, "slow") != 0)
+                world_end_task(w, t, TASK(FINISHED));
+        }
+    }
+}
+
+static void expect_history(struct world *w, const char *wanted)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    JSON_TREE_FOREACH (json_tree_get(world_get(w, "/v2/stacks/s"), "releases"), one)
+        buf_printf(&text, "%s%s %s", text.size > 0 ? ", " : "", json_tree_text(one, "action"),
+                   json_tree_text(one, "state"));
+    assert_string_equal(text.data, wanted);
+}
+
+static void expect_web(struct world *w, size_t count, const char *command)
+{
+    assert_int_equal(world_count(w, "/s/web"), count);
+    for (size_t i = 0; i < count; i++)
+        assert_string_equal(world_task(w, "/s/web", i)->info->command->value, command);
+}
+
+static void open_stack(struct world *w, void **state)
+{
+    open_world(w, 2, state);
+    w->options.trial_ns = 3 * NS_PER_S;
+    world_crash(w);
+    deploy(w, "'message':'first',", "1", "one");
+    run(w, 6);
+    expect_history(w, "deploy succeeded");
+}
+
+static void test_a_deploy_without_a_change_leaves_no_release(void **state)
+{
+    struct world world, *w = &world;
+    open_stack(w, state);
+    size_t launched = w->task_count;
+    assert_int_equal(deploy(w, "", "1", "one"), 1);
+    assert_true(json_tree_is_true(w->json, "unchanged"));
+    run(w, 2);
+    world_crash(w);
+    expect_at(w, "/v2/stacks/s/releases/1", "{'message':'first','isCurrent':true,'isGood':true}");
+    expect_history(w, "deploy succeeded");
+    assert_int_equal(w->task_count, launched);
+    world_close(w);
+}
+
+static void test_a_superseded_release_undoes_nothing(void **state)
+{
+    struct world world, *w = &world;
+    open_stack(w, state);
+    deploy(w, UNDOES, "1", "bad");
+    run(w, 1);
+    deploy(w, UNDOES, "1", "three");
+    run(w, 30);
+    expect_history(w, "deploy succeeded, deploy superseded, deploy succeeded");
+    expect_at(w, "/v2/stacks/s/releases/2", "{'supersededBy':3}");
+    expect_at(w, "/v2/stacks/s", "{'rollbackTo':1}");
+    expect_web(w, 2, "three");
+    world_close(w);
+}
+
+static void test_a_deploy_waits_for_a_running_step(void **state)
+{
+    struct world world, *w = &world;
+    open_stack(w, state);
+    deploy(w, UNDOES, "slow", "two");
+    run(w, 1);
+    deploy(w, "", "3", "three");
+    deploy(w, "", "4", "four");
+    run(w, 1);
+    world_crash(w);
+    run(w, 5);
+    expect_history(w, "deploy waiting, deploy superseded, deploy deploying, deploy succeeded");
+    world_end_task(w, world_task(w, "/s/step", 0), TASK(FAILED));
+    run(w, 10);
+    expect_history(w, "deploy succeeded, deploy superseded, deploy failed, deploy succeeded");
+    expect_web(w, 2, "four");
+    world_close(w);
+}
+
+static void test_a_rollback_skips_broken_releases_across_failovers(void **state)
+{
+    for (int failover_at = 0; failover_at < 8; failover_at++) {
+        struct world world, *w = &world;
+        open_stack(w, state);
+        deploy(w, "", "2", "bad");
+        run(w, 10);
+        deploy(w, UNDOES, "3", "bad");
+        run(w, 1 + failover_at);
+        world_crash(w);
+        run(w, 30);
+        expect_history(w, "rollback succeeded, deploy failed, deploy failed, deploy succeeded");
+        expect_at(w, "/v2/stacks/s/releases/4", "{'restores':1}");
+        expect_web(w, 2, "one");
+        expect_answer(w, "POST", "/v2/stacks/s/rollback", "", 404, "no earlier deploy");
+        world_close(w);
+    }
+}
+
+static void test_a_failed_deploy_of_a_stopped_stack_keeps_the_numbers(void **state)
+{
+    struct world world, *w = &world;
+    open_stack(w, state);
+    expect_answer(w, "PATCH", "/v2/apps/s/web", "{'instances':3}", 200, "");
+    run(w, 2);
+    order(w, "stop");
+    run(w, 2);
+    deploy(w, UNDOES, "bad", "two");
+    run(w, 10);
+    assert_int_equal(world_count(w, NULL), 0);
+    expect_at(w, "/v2/stacks/s", "{'isStopped':true}");
+    order(w, "start");
+    run(w, 10);
+    expect_web(w, 3, "one");
+    expect_history(w, "start succeeded, rollback succeeded, deploy failed, stop succeeded, "
+                      "deploy succeeded");
+    world_close(w);
+}
+
+static void test_a_stopped_service_proves_no_release(void **state)
+{
+    struct world world, *w = &world;
+    open_stack(w, state);
+    deploy(w, "", "1", "bad");
+    run(w, 10);
+    expect_answer(w, "PATCH", "/v2/apps/s/web?force=true", "{'instances':0}", 200, "");
+    run(w, 10);
+    deploy(w, "", "1", "three");
+    run(w, 10);
+    expect_at(w, "/v2/stacks/s", "{'rollbackTo':1}");
+    world_close(w);
+}
+
+static void test_a_service_that_is_scaled_during_a_step_has_its_own_verdict(void **state)
+{
+    struct world world, *w = &world;
+    open_stack(w, state);
+    deploy(w, UNDOES, "slow", "two");
+    run(w, 1);
+    for (int number = 0; number <= 2; number += 2) {
+        expect_answer(w, "PATCH", "/v2/apps/s/web?force=true",
+                      FORMAT(w, "{'instances':%d}", number), 200, "");
+        run(w, 5);
+        expect_answer(w, "GET", "/v2/stacks/s/services/web", "", 200, "\"ready\"");
+    }
+    assert_true(json_tree_is_true(w->json, "isBehind"));
+    world_end_task(w, world_task(w, "/s/step", 0), TASK(FINISHED));
+    run(w, 10);
+    expect_history(w, "deploy succeeded, deploy succeeded");
+    expect_web(w, 2, "two");
+    world_close(w);
+}
+
+static void test_a_late_crash_loop_is_rolled_back(void **state)
+{
+    struct world world, *w = &world;
+    open_stack(w, state);
+    deploy(w, UNDOES, "1", "late");
+    run(w, 8);
+    expect_history(w, "deploy succeeded, deploy succeeded");
+    for (int i = 0; i < 3; i++) {
+        while (world_count(w, "/s/web") > 0)
+            world_end_task(w, world_task(w, "/s/web", 0), TASK(FAILED));
+        run(w, 8);
+    }
+    expect_history(w, "rollback succeeded, deploy failed, deploy succeeded");
+    expect_web(w, 2, "one");
+    world_close(w);
+}
+
+static void test_a_restart_goes_in_order_with_one_watch(void **state)
+{
+    struct world world, *w = &world;
+    open_stack(w, state);
+    size_t first = w->task_count;
+    order(w, "restart");
+    run(w, 5);
+    expect_history(w, "restart succeeded, deploy succeeded");
+    assert_int_equal(w->task_count, first + 4);
+    assert_true(text_starts_with(w->tasks[first].id, "s_db"));
+    assert_true(text_starts_with(w->tasks[first + 1].id, "s_step"));
+    world_close(w);
+}
+
+static void test_a_delete_ends_dependents_first_and_only_services(void **state)
+{
+    struct world world, *w = &world;
+    open_world(w, 1, state);
+    expect_answer(w, "PUT", "/v2/stacks/s",
+                  "{'apps':[{'id':'db','cmd':'x'," SERVICE "},"
+                  "{'id':'web','cmd':'x','dependencies':['db']," SERVICE "}]}",
+                  200, "");
+    expect_answer(w, "PUT", "/v2/apps/s/other", "{'cmd':'x'}", 201, "");
+    world_pass(w, 5);
+    w->ignores_kills = true;
+    expect_answer(w, "DELETE", "/v2/stacks/s", "", 200, "");
+    world_pass(w, 1);
+    assert_true(world_task(w, "/s/web", 0)->is_killed);
+    assert_false(world_task(w, "/s/db", 0)->is_killed);
+    w->ignores_kills = false;
+    world_end_task(w, world_task(w, "/s/web", 0), TASK(KILLED));
+    world_pass(w, 1);
+    expect_at(w, "/v2/stacks/s/releases/2", "{'state':'succeeded'}");
+    assert_int_equal(world_count(w, NULL), 1);
+    world_pass(w, 61);
+    MAP_FOREACH (&w->stored, entry)
+        assert_false(text_starts_with(entry->key, "release/") ||
+                     text_starts_with(entry->key, "stack/"));
+    world_close(w);
+}
+
+static void test_only_its_own_deploys_expire_its_history(void **state)
+{
+    struct world world, *w = &world;
+    open_stack(w, state);
+    for (int i = 0; i < 55; i++) {
+        order(w, i % 2 == 0 ? "stop" : "start");
+        deploy(w, "", "bad", FORMAT(w, "%d", i));
+        run(w, 1);
+    }
+    world_crash(w);
+    assert_int_equal(json_tree_get(world_get(w, "/v2/stacks/s"), "releases")->count, 50 + 10 + 1);
+    const char *oldest = world_get(w, "/v2/groups/s/versions")->last->text;
+    expect_answer(w, "PUT", "/v2/groups/s?plan=true&embed=plan.changes",
+                  FORMAT(w, "{'version':'%s'}", oldest), 200, "\"cmd\":\"one\"");
+    order(w, "rollback");
+    run(w, 10);
+    expect_web(w, 2, "one");
+    world_close(w);
+}
+
+static void test_a_pending_release_needs_its_authors_rights(void **state)
+{
+    static const char body[] = "{'apps':[{'id':'step','cmd':'%d','runOnce':{}," SERVICE "}]}";
+    struct world world, *w = &world;
+    open_cluster(w, state);
+    as(w, "ann", "PUT", "/v2/stacks/ann/s", FORMAT(w, body, 1), 200, "\"author\":\"ann\"");
+    world_pass(w, 2);
+    as(w, "ann", "PUT", "/v2/stacks/ann/s", FORMAT(w, body, 2), 200, "waiting");
+    as(w, "bob", "POST", "/v2/stacks/ann/s/stop", "", 403, "");
+    as(w, "bob", "GET", "/v2/stacks/ann/s/releases/1", "", 200, "deploying");
+    assert_false(json_tree_has(w->json, "author"));
+    set_roster(w, "viewer");
+    world_end_task(w, world_task(w, "/ann/s/step", 0), TASK(FINISHED));
+    world_pass(w, 2);
+    as(w, "zoe", "GET", "/v2/stacks/ann/s/releases/2", "", 200, "has lost the right");
+    close_cluster(w);
+}
+
+static void test_bad_deploys_change_nothing(void **state)
+{
+    static const struct {
+        const char *body;
+        int status;
+        const char *words;
+    } cases[] = {
+        {"{'apps':[{'id':'web','cmd':'x'," SERVICE "}]}", 409, "lacks"},
+        {"{'apps':[{'id':'new','cmd':'x'}]}", 422, "MESOS_STACK"},
+        {"{'apps':[{'id':'/t/web','cmd':'x'," SERVICE "}]}", 422, "directly below"},
+        {"{'apps':[],'rollbackOnFailur':true}", 422, "no field"},
+        {"{'apps':[],'keep':[1]}", 422, ""},
+        {"[]", 422, ""},
+        {"{}", 422, ""},
+    };
+    struct world world, *w = &world;
+    open_stack(w, state);
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++)
+        expect_answer(w, "PUT", "/v2/stacks/s", cases[i].body, cases[i].status, cases[i].words);
+    expect_answer(w, "POST", "/v2/stacks/s/rollback?to=9", "", 404, "");
+    expect_answer(w, "POST", "/v2/stacks/s/stop?plan=true", "", 200, "steps");
+    expect_history(w, "deploy succeeded");
+    world_close(w);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_deploy_without_a_change_leaves_no_release),
+        cmocka_unit_test(test_a_superseded_release_undoes_nothing),
+        cmocka_unit_test(test_a_deploy_waits_for_a_running_step),
+        cmocka_unit_test(test_a_rollback_skips_broken_releases_across_failovers),
+        cmocka_unit_test(test_a_failed_deploy_of_a_stopped_stack_keeps_the_numbers),
+        cmocka_unit_test(test_a_stopped_service_proves_no_release),
+        cmocka_unit_test(test_a_service_that_is_scaled_during_a_step_has_its_own_verdict),
+        cmocka_unit_test(test_a_late_crash_loop_is_rolled_back),
+        cmocka_unit_test(test_a_restart_goes_in_order_with_one_watch),
+        cmocka_unit_test(test_a_delete_ends_dependents_first_and_only_services),
+        cmocka_unit_test(test_only_its_own_deploys_expire_its_history),
+        cmocka_unit_test(test_a_pending_release_needs_its_authors_rights),
+        cmocka_unit_test(test_bad_deploys_change_nothing),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
