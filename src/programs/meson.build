@@ -135,7 +135,7 @@ programs += {
 }
 programs += {
   'mesos-http-check': {'sources': files('mesos_http_check.c'), 'dependencies': [curl_dep], 'install_dir': helper_dir},
-  'mesos-alert': {'sources': files('mesos_alert.c'), 'dependencies': [curl_dep, env_dep], 'install_dir': helper_dir},
+  'mesos-alert': {'sources': files('mesos_alert.c'), 'dependencies': [curl_dep, env_dep, model_dep], 'install_dir': helper_dir},
   'mesos-tcp-connect': {'sources': files('mesos_tcp_connect.c'), 'dependencies': [], 'install_dir': helper_dir},
 }
 programs += {

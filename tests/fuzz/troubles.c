@@ -24,12 +24,16 @@ static void review(struct troubles *set, const uint8_t *data, size_t size, struc
     AUTO_BUF struct buf state = BUF_INIT;
     struct json_tree *json;
     struct trouble_alerts *alerts =
-        trouble_alerts_new(arena_strndup(arena, (const char *)data, size), NS_PER_S, now);
+        trouble_alerts_new(arena_strndup(arena, (const char *)data, size), NS_PER_S, size % 2, now);
     troubles_find_causes(set, name_no_node, NULL);
     for (int i = 0; i < 3; i++, now.mono += 60 * NS_PER_S)
         trouble_alerts_review(alerts, set, "c", &(struct map){0}, true, now);
     trouble_alerts_put(alerts, &state);
     CHECK(json_tree_read(arena, state.data, state.size, &json, NULL) == 0);
+    for (const char *message; (message = trouble_alerts_next(alerts)) != NULL;) {
+        trouble_alerts_put_short(message, &state);
+        trouble_alerts_drop(alerts);
+    }
     trouble_alerts_free(alerts);
 }
 

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // An incident is a trouble under a key that is the same for every leader. The outage of a daemon or
-// a package keeps its key when its kind changes. The stored state is
+// an app keeps its key when its kind changes. An audience, which is the cluster's admins or one
+// owner, has its own incidents and messages. The stored state is that of the admins,
 //   {"announced": {"KEY": RECORD, ...}, "messages": [MESSAGE, ...]}
+// and its member "owners" has the same for each owner.
 
 #include "model/trouble_alerts.h"
 
@@ -11,6 +13,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "model/project.h"
 #include "model/trouble_set.h"
 #include "wire/json_tree.h"
 
@@ -21,6 +24,11 @@
 // The state must fit into one write to ZooKeeper. Beyond these sizes, changes wait.
 enum { RECORDS_SIZE_MAX = 300 * 1024, MESSAGES_SIZE_MAX = 64 * 1024, INCIDENTS_MAX = 20000 };
 enum { LIST_SIZE_MAX = 8 * 1024 }; // of each list in a message; further troubles are counted
+// The same for one owner, and for all owners together. Each has one undelivered message at most.
+enum { OWNER_RECORDS_SIZE_MAX = 8 * 1024, OWNER_LIST_SIZE_MAX = 2 * 1024 };
+enum { OWNERS_RECORDS_SIZE_MAX = 160 * 1024, OWNERS_MESSAGES_SIZE_MAX = 32 * 1024 };
+// After a burst of so many messages, an owner's are so many delays apart.
+enum { OWNER_BURST = 6, OWNER_PAUSE_DELAYS = 10 };
 
 struct incident {
     struct arena *arena; // holds this struct too
@@ -34,18 +42,31 @@ struct incident {
     uint64_t round;  // of the last review that saw it, except during its grace period
 };
 
-struct trouble_alerts {
-    int64_t delay_ns;
-    int64_t started, composed; // monotonic; the latter of the last message, or 0
-    uint64_t round;
+struct audience {
+    char *user;           // NULL: the admins
     struct map incidents; // key -> struct incident
     size_t records_size;
     struct buf messages; // each ends with a NUL
+    int64_t composed;    // monotonic: the time of the last message, or 0
+    int64_t rested;      // monotonic: when an owner has her whole burst again
+    uint64_t turn;       // of an owner's last attempt to deliver
 };
 
-// One review, and the message that it may make.
+struct trouble_alerts {
+    int64_t delay_ns;
+    bool has_recipients;
+    int64_t started; // monotonic
+    uint64_t round, turn;
+    struct audience admins;
+    struct map owners;       // user -> struct audience
+    struct audience *chosen; // by trouble_alerts_next(); its message keeps it alive
+};
+
+// One audience's part in a review, and the message that it may make.
 struct review {
     struct trouble_alerts *alerts;
+    struct audience *audience;
+    size_t records_size_max, list_size_max;
     struct troubles *set;
     const struct map *drained;
     struct instant now;
@@ -60,7 +81,7 @@ struct review {
 
 // ---- incidents ----
 
-static struct incident *add_incident(struct trouble_alerts *a, const char *key)
+static struct incident *add_incident(struct audience *a, const char *key)
 {
     struct arena *arena = arena_new(256, 0);
     struct incident *one = arena_zalloc(arena, sizeof(*one));
@@ -69,14 +90,14 @@ static struct incident *add_incident(struct trouble_alerts *a, const char *key)
     return one;
 }
 
-static void remove_incident(struct trouble_alerts *a, const char *key)
+static void remove_incident(struct audience *a, const char *key)
 {
     struct incident *one = map_remove(&a->incidents, key);
     a->records_size -= one->record_size;
     arena_free(one->arena);
 }
 
-static void set_record(struct trouble_alerts *a, const char *key, const struct buf *json)
+static void set_record(struct audience *a, const char *key, const struct buf *json)
 {
     struct incident *one = map_get(&a->incidents, key);
     struct json_tree *record;
@@ -87,6 +108,33 @@ static void set_record(struct trouble_alerts *a, const char *key, const struct b
     one->changed = 0;
     one->record_size = strlen(key) + json->size;
     a->records_size += one->record_size;
+}
+
+static struct audience *get_owner(struct trouble_alerts *a, const char *user)
+{
+    struct audience *owner = map_get(&a->owners, user);
+    if (owner == NULL) {
+        owner = mem_zalloc(sizeof(*owner));
+        owner->user = mem_strdup(user);
+        map_put(&a->owners, user, owner);
+    }
+    return owner;
+}
+
+static void clear_audience(struct audience *a)
+{
+    MAP_FOREACH (&a->incidents, entry)
+        remove_incident(a, entry->key);
+    map_free(&a->incidents);
+    buf_free(&a->messages);
+    mem_free(a->user);
+}
+
+static void remove_owner(struct trouble_alerts *a, struct audience *owner)
+{
+    map_remove(&a->owners, owner->user);
+    clear_audience(owner);
+    mem_free(owner);
 }
 
 static const char *make_outage_key(const struct review *r, const struct trouble_entry *e)
@@ -104,7 +152,10 @@ static bool awaits_resume(enum trouble_kind kind)
 
 static const char *make_key(const struct review *r, const struct trouble_entry *e)
 {
-    if (trouble_is_outage(e->facts.kind) || (e->facts.is_package && !awaits_resume(e->facts.kind)))
+    bool is_app_outage = r->audience->user != NULL
+                             ? trouble_row(e->facts.kind)->severity != TROUBLE_IS_WARNING
+                             : e->facts.is_package && !awaits_resume(e->facts.kind);
+    if (trouble_is_outage(e->facts.kind) || is_app_outage)
         return make_outage_key(r, e);
     return arena_printf(r->arena, "%.*s %s", (int)e->own_id_size, e->id,
                         e->node != NULL ? e->node : "");
@@ -128,6 +179,33 @@ static bool is_of_cluster(const struct trouble *trouble)
            !trouble_is_of_part(kind, "run");
 }
 
+// Whether its owner is told of the trouble: her site is down, or a release or a cron job fails.
+static bool is_of_owner(const struct trouble_alerts *a, const struct trouble *trouble)
+{
+    enum trouble_kind kind = trouble->kind;
+    enum trouble_severity severity = trouble_row(kind)->severity;
+    if (trouble->user == NULL || trouble->is_package || severity >= TROUBLE_IS_UNKNOWN ||
+        (is_of_cluster(trouble) && !a->has_recipients))
+        return false;
+    return trouble_is_of_part(kind, "job") ||
+           (trouble_is_of_part(kind, "app") && severity == TROUBLE_IS_CRITICAL) ||
+           kind == TROUBLE_APP_EXITED || kind == TROUBLE_STEP_FAILED ||
+           kind == TROUBLE_DEPLOYMENT_STUCK;
+}
+
+static bool concerns(const struct review *r, const struct trouble *trouble)
+{
+    const char *user = r->audience->user;
+    return user == NULL ? is_of_cluster(trouble)
+                        : text_is_equal(user, trouble->user) && is_of_owner(r->alerts, trouble);
+}
+
+// Whether the audience reads of the trouble in the message about its cause.
+static bool is_covered(const struct review *r, const struct trouble_entry *e)
+{
+    return e->cause != NULL && (r->audience->user == NULL || !r->alerts->has_recipients);
+}
+
 static bool is_announced(const struct incident *one)
 {
     return one != NULL && one->record != NULL;
@@ -138,36 +216,33 @@ static bool is_drained(const struct review *r, const struct trouble_entry *e)
     return trouble_is_outage(e->facts.kind) && map_has(r->drained, e->node);
 }
 
-// Returns the announced incident that the trouble continues, or NULL. An agent that flaps or a
-// package that is starting again has not recovered yet.
+// Returns the announced incident that the trouble continues, or NULL. An agent that flaps or an
+// app that is starting again has not recovered yet.
 static struct incident *find_announced(const struct review *r, const struct trouble_entry *e)
 {
-    bool restarts = e->facts.is_package && e->worst >= TROUBLE_IS_UNKNOWN;
-    if (!is_of_cluster(&e->facts) && !restarts)
+    bool restarts =
+        (e->facts.is_package || r->audience->user != NULL) && e->worst >= TROUBLE_IS_UNKNOWN;
+    if (!concerns(r, &e->facts) && !restarts)
         return NULL;
-    struct incident *one = map_get(&r->alerts->incidents, make_key(r, e));
+    struct incident *one = map_get(&r->audience->incidents, make_key(r, e));
     if (!is_announced(one) && e->facts.kind == TROUBLE_AGENT_FLAPS)
-        one = map_get(&r->alerts->incidents, make_outage_key(r, e));
+        one = map_get(&r->audience->incidents, make_outage_key(r, e));
     return is_announced(one) ? one : NULL;
 }
 
 // A trouble that is not shown yet starts no incident, but keeps an announced incident open.
-static void see_trouble(void *ctx, struct trouble_entry *e)
+static void follow_trouble(struct review *r, const struct trouble_entry *e)
 {
-    struct review *r = ctx;
-    struct trouble_alerts *a = r->alerts;
-    bool is_outage = trouble_is_outage(e->facts.kind);
-    if ((is_outage || e->facts.kind == TROUBLE_AGENT_FLAPS) && is_of_cluster(&e->facts))
-        map_put(&r->down, e->node, e);
+    struct audience *a = r->audience;
     struct incident *one = find_announced(r, e);
     if (one != NULL)
-        one->round = a->round;
-    if (one != NULL || !is_of_cluster(&e->facts) || list_is_empty(&e->by_kind))
+        one->round = r->alerts->round;
+    if (one != NULL || !concerns(r, &e->facts) || list_is_empty(&e->by_kind))
         return;
     const char *key = make_key(r, e);
     one = map_get(&a->incidents, key);
     bool is_retried = e->cause != NULL && e->facts.kind == TROUBLE_VOLUME_BACKUP_FAILED;
-    if (e->cause != NULL && !is_outage && !is_retried) { // its cause's message covers it
+    if (is_covered(r, e) && !trouble_is_outage(e->facts.kind) && !is_retried) {
         if (one != NULL)
             remove_incident(a, key);
         return;
@@ -183,7 +258,23 @@ static void see_trouble(void *ctx, struct trouble_entry *e)
     bool has_grace = one->was_effect || awaits_resume(e->facts.kind) ||
                      (is_drained(r, e) && e->cause == NULL && !e->is_urgent);
     if (!has_grace || r->now.mono - one->changed >= GRACE_NS)
-        one->round = a->round;
+        one->round = r->alerts->round;
+}
+
+static void see_trouble(void *ctx, struct trouble_entry *e)
+{
+    struct review *r = ctx;
+    const struct trouble *trouble = &e->facts;
+    if ((trouble_is_outage(trouble->kind) || trouble->kind == TROUBLE_AGENT_FLAPS) &&
+        is_of_cluster(trouble))
+        map_put(&r->down, e->node, e);
+    r->audience = &r->alerts->admins;
+    follow_trouble(r, e);
+    if (trouble->user == NULL ||
+        (!is_of_owner(r->alerts, trouble) && !map_has(&r->alerts->owners, trouble->user)))
+        return;
+    r->audience = get_owner(r->alerts, trouble->user);
+    follow_trouble(r, e);
 }
 
 // Whether the trouble may be missing from the set only because nobody can report it now.
@@ -211,13 +302,14 @@ static bool is_due(const struct review *r, const struct incident *one)
 // changes for one more delay, since they often have the same cause.
 static bool follow_incidents(struct review *r, bool knows_backups)
 {
-    struct trouble_alerts *a = r->alerts;
+    struct audience *a = r->audience;
+    int64_t delay_ns = r->alerts->delay_ns;
     int64_t oldest = 0, youngest = INT64_MAX; // the ages of the changes
     MAP_FOREACH (&a->incidents, entry) {
         struct incident *one = entry->value;
-        bool is_seen = one->round == a->round;
+        bool is_seen = one->round == r->alerts->round;
         if (one->record == NULL && !is_seen) {
-            if (r->now.mono - one->seen >= a->delay_ns)
+            if (r->now.mono - one->seen >= delay_ns)
                 remove_incident(a, entry->key);
             continue;
         }
@@ -231,23 +323,28 @@ static bool follow_incidents(struct review *r, bool knows_backups)
         }
     }
     if (youngest == INT64_MAX || a->messages.size > MESSAGES_SIZE_MAX ||
-        (a->composed != 0 && r->now.mono - a->composed < a->delay_ns))
+        (a->composed != 0 && r->now.mono - a->composed < delay_ns))
         return false;
-    return youngest >= a->delay_ns || oldest >= 2 * a->delay_ns;
+    return youngest >= delay_ns || oldest >= 2 * delay_ns;
 }
 
 // ---- messages ----
 
-// Appends a line. A space keeps a chat from taking a part of it for a link or a mention.
+// Appends a text. A space keeps a chat from taking a part of it for a link or a mention.
+static void put_inert(struct buf *out, const char *text)
+{
+    for (const char *at = text; *at != '\0'; at++) {
+        buf_putc(out, *at);
+        bool starts_word = at == text || at[-1] == ' ' || at[-1] == '"';
+        if ((*at == '<' && at[1] != ' ') || (*at == '@' && starts_word))
+            buf_putc(out, ' ');
+    }
+}
+
 static void put_line(struct review *r, const char *label, const char *text)
 {
     buf_puts(&r->text, label);
-    for (const char *at = text; *at != '\0'; at++) {
-        buf_putc(&r->text, *at);
-        bool starts_word = at == text || at[-1] == ' ' || at[-1] == '"';
-        if ((*at == '<' && at[1] != ' ') || (*at == '@' && starts_word))
-            buf_putc(&r->text, ' ');
-    }
+    put_inert(&r->text, text);
     buf_putc(&r->text, '\n');
 }
 
@@ -265,7 +362,7 @@ static const char *tell(const struct review *r, const struct trouble_entry *e)
 static bool begin_item(struct review *r, const char *label, const char *text)
 {
     r->count++;
-    if (r->list.size > LIST_SIZE_MAX) {
+    if (r->list.size > r->list_size_max) {
         r->omitted++;
         return false;
     }
@@ -286,7 +383,7 @@ static void put_effects(struct review *r, const struct trouble_entry *cause)
         LIST_FOREACH (&r->set->kinds[kind].shown, struct trouble_entry, by_kind, e) {
             if (severity >= TROUBLE_IS_UNKNOWN || !text_is_equal(e->cause, cause->id))
                 continue;
-            if (r->list.size > LIST_SIZE_MAX) {
+            if (r->list.size > r->list_size_max) {
                 omitted++;
                 continue;
             }
@@ -336,7 +433,7 @@ static void announce(struct review *r, const char *key, const struct trouble_ent
 {
     bool is_outage = trouble_is_outage(e->facts.kind);
     const struct incident *earlier = is_outage ? map_get(&r->told, e->node) : NULL;
-    if (e->cause != NULL && earlier == NULL)
+    if (is_covered(r, e) && earlier == NULL)
         return; // it waits for its cause
     int64_t now_ms = r->now.wall / NS_PER_MS;
     bool is_effect = earlier != NULL && json_tree_number(earlier->record, "told") >
@@ -349,7 +446,7 @@ static void announce(struct review *r, const char *key, const struct trouble_ent
     JSON_KEY_STRING(&w, "subject", e->facts.subject);
     JSON_KEY_STRING(&w, "text", tell(r, e));
     JSON_KEY_I64(&w, "told", now_ms);
-    if (e->node != NULL)
+    if (e->node != NULL && r->audience->user == NULL) // an app can recover on another node
         JSON_KEY_STRING(&w, "node", e->node);
     if (is_outage)
         json_key_bool(&w, is_effect ? "is_effect" : "outage", true);
@@ -358,17 +455,17 @@ static void announce(struct review *r, const char *key, const struct trouble_ent
     else if (trouble_is_of_part(e->facts.kind, "backup"))
         JSON_KEY_STRING(&w, "source", "backup");
     json_object_close(&w);
-    set_record(r->alerts, key, &record);
+    set_record(r->audience, key, &record);
     if (is_effect)
         return;
     if (is_outage)
-        map_put(&r->told, e->node, map_get(&r->alerts->incidents, key));
+        map_put(&r->told, e->node, map_get(&r->audience->incidents, key));
     put_problem(r, e);
 }
 
 static void note_told(struct review *r)
 {
-    MAP_FOREACH (&r->alerts->incidents, entry) {
+    MAP_FOREACH (&r->audience->incidents, entry) {
         const struct incident *one = entry->value;
         if (one->record == NULL || !json_tree_is_true(one->record, "outage") || is_due(r, one))
             continue;
@@ -384,12 +481,12 @@ static void put_problems(struct review *r)
         for (size_t kind = 0; kind < TROUBLE_KIND_COUNT; kind++) {
             LIST_FOREACH (&r->set->kinds[kind].shown, struct trouble_entry, by_kind, e) {
                 unsigned turn = e->cause != NULL ? TROUBLE_IS_UNKNOWN : e->worst;
-                if (turn != pass || !is_of_cluster(&e->facts))
+                if (turn != pass || !concerns(r, &e->facts))
                     continue;
                 const char *key = make_key(r, e);
-                const struct incident *one = map_get(&r->alerts->incidents, key);
+                const struct incident *one = map_get(&r->audience->incidents, key);
                 if (is_due(r, one) && one->record == NULL && one->round == r->alerts->round &&
-                    r->alerts->records_size < RECORDS_SIZE_MAX)
+                    r->audience->records_size < r->records_size_max)
                     announce(r, key, e);
             }
         }
@@ -398,14 +495,14 @@ static void put_problems(struct review *r)
 
 static void put_cleared(struct review *r)
 {
-    MAP_FOREACH (&r->alerts->incidents, entry) {
+    MAP_FOREACH (&r->audience->incidents, entry) {
         const struct incident *one = entry->value;
         if (one->record == NULL || !is_due(r, one))
             continue;
         if (!json_tree_is_true(one->record, "is_effect") &&
             begin_item(r, "No longer true", json_tree_text(one->record, "text")))
             json_tree_put(&r->writer, one->record);
-        remove_incident(r->alerts, entry->key);
+        remove_incident(r->audience, entry->key);
     }
 }
 
@@ -420,14 +517,20 @@ static const char *make_list(struct review *r, void (*put)(struct review *r))
     return arena_strdup(r->arena, r->list.data);
 }
 
-static void put_message(const struct review *r, const char *cluster, const char *problems,
-                        const char *cleared, struct buf *out)
+static void put_message(const struct review *r, const char *cluster, const char *user,
+                        const char *problems, const char *cleared, struct buf *out)
 {
     AUTO_BUF struct buf subject = BUF_INIT, text = BUF_INIT;
-    buf_printf(&subject, "[%s] %s", cluster, r->headline);
+    buf_printf(&text, "[%s] ", cluster);
+    if (user != NULL) {
+        buf_puts(&text, owner_is_project(user) ? "For project " : "For ");
+        put_inert(&text, owner_is_project(user) ? project_from_owner(user) : user);
+        buf_puts(&text, ": ");
+    }
+    buf_printf(&subject, "%s%s", text.data, r->headline);
     if (r->count > 1)
         buf_printf(&subject, " (and %zu more)", r->count - 1);
-    buf_printf(&text, "[%s] %s", cluster, r->text.data + 1);
+    buf_puts(&text, r->text.data + 1);
     if (r->omitted > 0)
         buf_printf(&text, "\nAnd %zu more. See `mesos status`.\n", r->omitted);
     struct json_writer w;
@@ -436,80 +539,14 @@ static void put_message(const struct review *r, const char *cluster, const char 
     JSON_KEY_STRING(&w, "text", text.data);
     JSON_KEY_STRING(&w, "subject", subject.data);
     JSON_KEY_STRING(&w, "cluster", cluster);
+    if (user != NULL)
+        JSON_KEY_STRING(&w, "user", user);
     JSON_KEY_I64(&w, "time", r->now.wall / NS_PER_MS);
     JSON_KEY(&w, "problems");
     json_raw(&w, problems, strlen(problems));
     JSON_KEY(&w, "cleared");
     json_raw(&w, cleared, strlen(cleared));
     JSON_KEY_U64(&w, "omitted", r->omitted);
-    json_object_close(&w);
-}
-
-void trouble_alerts_put_test(const char *cluster, struct instant now, struct buf *out)
-{
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    struct review r = {.now = now, .arena = arena};
-    begin_item(&r, "Test", "The cluster's alerts arrive here.");
-    put_message(&r, cluster, "[]", "[]", out);
-    buf_free(&r.text);
-}
-
-bool trouble_alerts_review(struct trouble_alerts *a, struct troubles *set, const char *cluster,
-                           const struct map *drained, bool knows_backups, struct instant now)
-{
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    struct review r = {.alerts = a, .set = set, .drained = drained, .now = now, .arena = arena};
-    size_t records_size = a->records_size;
-    a->round++;
-    troubles_walk(set, see_trouble, &r);
-    if (follow_incidents(&r, knows_backups)) {
-        const char *problems = make_list(&r, put_problems);
-        const char *cleared = make_list(&r, put_cleared);
-        if (r.count > 0) {
-            put_message(&r, cluster, problems, cleared, &a->messages);
-            buf_putc(&a->messages, '\0');
-            a->composed = now.mono;
-        }
-    }
-    map_free(&r.down);
-    map_free(&r.told);
-    buf_free(&r.text);
-    buf_free(&r.list);
-    return r.count > 0 || a->records_size != records_size;
-}
-
-const char *trouble_alerts_first(const struct trouble_alerts *a)
-{
-    return a->messages.size > 0 ? a->messages.data : NULL;
-}
-
-void trouble_alerts_drop_first(struct trouble_alerts *a)
-{
-    buf_consume(&a->messages, strlen(a->messages.data) + 1);
-}
-
-// ---- the stored state ----
-
-void trouble_alerts_put(const struct trouble_alerts *a, struct buf *out)
-{
-    struct json_writer w;
-    json_begin(&w, out);
-    json_object_open(&w);
-    JSON_KEY(&w, "announced");
-    json_object_open(&w);
-    MAP_FOREACH (&a->incidents, entry) {
-        const struct incident *one = entry->value;
-        if (one->record != NULL) {
-            json_key(&w, entry->key);
-            json_tree_put(&w, one->record);
-        }
-    }
-    json_object_close(&w);
-    JSON_KEY(&w, "messages");
-    json_array_open(&w);
-    for (size_t at = 0; at < a->messages.size; at += strlen(a->messages.data + at) + 1)
-        json_raw(&w, a->messages.data + at, strlen(a->messages.data + at));
-    json_array_close(&w);
     json_object_close(&w);
 }
 
@@ -520,14 +557,167 @@ static void put_tree(struct buf *out, const struct json_tree *json)
     json_tree_put(&w, json);
 }
 
-struct trouble_alerts *trouble_alerts_new(const char *stored, int64_t delay_ns, struct instant now)
+void trouble_alerts_put_short(const char *message, struct buf *out)
 {
-    struct trouble_alerts *a = mem_alloc(sizeof(*a));
-    *a = (struct trouble_alerts){.delay_ns = delay_ns, .started = now.mono};
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    struct json_tree *state;
-    if (stored == NULL || json_tree_read(arena, stored, strlen(stored), &state, NULL) < 0)
-        return a;
+    struct json_tree *json;
+    if (json_tree_read(arena, message, strlen(message), &json, NULL) < 0 ||
+        json->type != JSON_TREE_OBJECT) {
+        buf_puts(out, message);
+        return;
+    }
+    const char *text =
+        arena_printf(arena, "%s\nThe whole message was refused. See `mesos status`.\n",
+                     json_tree_text(json, "subject"));
+    size_t count = json_tree_get(json, "problems")->count + json_tree_get(json, "cleared")->count +
+                   (size_t)json_tree_integer(json, "omitted");
+    json_tree_set(json, "text", json_tree_new(arena, JSON_TREE_TEXT, text));
+    json_tree_set(json, "omitted", json_tree_new_integer(arena, (int64_t)count));
+    json_tree_set(json, "problems", json_tree_new(arena, JSON_TREE_ARRAY, NULL));
+    json_tree_set(json, "cleared", json_tree_new(arena, JSON_TREE_ARRAY, NULL));
+    json_tree_remove(json, "user");
+    put_tree(out, json);
+}
+
+void trouble_alerts_put_test(const char *cluster, struct instant now, struct buf *out)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct review r = {.now = now, .arena = arena, .list_size_max = LIST_SIZE_MAX};
+    begin_item(&r, "Test", "The cluster's alerts arrive here.");
+    put_message(&r, cluster, NULL, "[]", "[]", out);
+    buf_free(&r.text);
+}
+
+// Queues a message of the audience's due changes, if any. Returns whether its state has changed.
+static bool compose(struct review r, const char *cluster)
+{
+    struct audience *a = r.audience;
+    size_t records_size = a->records_size;
+    const char *problems = make_list(&r, put_problems);
+    const char *cleared = make_list(&r, put_cleared);
+    if (r.count > 0) {
+        put_message(&r, cluster, a->user, problems, cleared, &a->messages);
+        buf_putc(&a->messages, '\0');
+        a->composed = r.now.mono;
+    }
+    map_free(&r.told);
+    buf_free(&r.text);
+    buf_free(&r.list);
+    return r.count > 0 || a->records_size != records_size;
+}
+
+static bool review_owners(struct review *r, const char *cluster, bool knows_backups)
+{
+    int64_t pause_ns = OWNER_PAUSE_DELAYS * r->alerts->delay_ns;
+    size_t records_size = 0, messages_size = 0;
+    bool has_changed = false;
+    MAP_FOREACH (&r->alerts->owners, entry) {
+        const struct audience *a = entry->value;
+        records_size += a->records_size;
+        messages_size += a->messages.size;
+    }
+    r->list_size_max = OWNER_LIST_SIZE_MAX;
+    MAP_FOREACH (&r->alerts->owners, entry) {
+        struct audience *a = r->audience = entry->value;
+        if (follow_incidents(r, knows_backups) && a->messages.size == 0 &&
+            messages_size < OWNERS_MESSAGES_SIZE_MAX &&
+            a->rested - r->now.mono <= (OWNER_BURST - 1) * pause_ns) {
+            r->records_size_max =
+                records_size < OWNERS_RECORDS_SIZE_MAX ? OWNER_RECORDS_SIZE_MAX : 0;
+            records_size -= a->records_size;
+            has_changed |= compose(*r, cluster);
+            records_size += a->records_size;
+            messages_size += a->messages.size;
+            if (a->messages.size > 0)
+                a->rested = MAX(a->rested, r->now.mono) + pause_ns;
+        }
+        if (a->incidents.count == 0 && a->messages.size == 0 && a->rested <= r->now.mono)
+            remove_owner(r->alerts, a);
+    }
+    return has_changed;
+}
+
+bool trouble_alerts_review(struct trouble_alerts *a, struct troubles *set, const char *cluster,
+                           const struct map *drained, bool knows_backups, struct instant now)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct review r = {.alerts = a, .set = set, .drained = drained, .now = now, .arena = arena};
+    a->round++;
+    troubles_walk(set, see_trouble, &r);
+    r.audience = &a->admins;
+    r.records_size_max = RECORDS_SIZE_MAX;
+    r.list_size_max = LIST_SIZE_MAX;
+    bool has_changed = follow_incidents(&r, knows_backups) && compose(r, cluster);
+    has_changed |= review_owners(&r, cluster, knows_backups);
+    map_free(&r.down);
+    return has_changed;
+}
+
+const char *trouble_alerts_next(struct trouble_alerts *a)
+{
+    struct audience *first = NULL;
+    MAP_FOREACH (&a->owners, entry) {
+        struct audience *owner = entry->value;
+        if (owner->messages.size > 0 && (first == NULL || owner->turn < first->turn))
+            first = owner;
+    }
+    a->chosen = a->admins.messages.size > 0 ? &a->admins : first;
+    if (a->chosen == NULL)
+        return NULL;
+    a->chosen->turn = ++a->turn;
+    return a->chosen->messages.data;
+}
+
+void trouble_alerts_drop(struct trouble_alerts *a)
+{
+    struct buf *messages = &TAKE_PTR(a->chosen)->messages;
+    buf_consume(messages, strlen(messages->data) + 1);
+}
+
+// ---- the stored state ----
+
+static void put_audience(struct json_writer *w, const struct audience *a)
+{
+    JSON_KEY(w, "announced");
+    json_object_open(w);
+    MAP_FOREACH (&a->incidents, entry) {
+        const struct incident *one = entry->value;
+        if (one->record != NULL) {
+            json_key(w, entry->key);
+            json_tree_put(w, one->record);
+        }
+    }
+    json_object_close(w);
+    JSON_KEY(w, "messages");
+    json_array_open(w);
+    for (size_t at = 0; at < a->messages.size; at += strlen(a->messages.data + at) + 1)
+        json_raw(w, a->messages.data + at, strlen(a->messages.data + at));
+    json_array_close(w);
+}
+
+void trouble_alerts_put(const struct trouble_alerts *a, struct buf *out)
+{
+    struct json_writer w;
+    json_begin(&w, out);
+    json_object_open(&w);
+    put_audience(&w, &a->admins);
+    JSON_KEY(&w, "owners");
+    json_object_open(&w);
+    MAP_FOREACH (&a->owners, entry) {
+        const struct audience *owner = entry->value;
+        if (owner->records_size == 0 && owner->messages.size == 0)
+            continue;
+        json_key(&w, owner->user);
+        json_object_open(&w);
+        put_audience(&w, owner);
+        json_object_close(&w);
+    }
+    json_object_close(&w);
+    json_object_close(&w);
+}
+
+static void read_audience(struct audience *a, const struct json_tree *state)
+{
     JSON_TREE_FOREACH (json_tree_get(state, "announced"), record) {
         if (record->key == NULL || map_has(&a->incidents, record->key))
             continue;
@@ -540,6 +730,22 @@ struct trouble_alerts *trouble_alerts_new(const char *stored, int64_t delay_ns, 
         put_tree(&a->messages, message);
         buf_putc(&a->messages, '\0');
     }
+}
+
+struct trouble_alerts *trouble_alerts_new(const char *stored, int64_t delay_ns, bool has_recipients,
+                                          struct instant now)
+{
+    struct trouble_alerts *a = mem_alloc(sizeof(*a));
+    *a = (struct trouble_alerts){
+        .delay_ns = delay_ns, .has_recipients = has_recipients, .started = now.mono};
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct json_tree *state;
+    if (stored == NULL || json_tree_read(arena, stored, strlen(stored), &state, NULL) < 0)
+        return a;
+    read_audience(&a->admins, state);
+    JSON_TREE_FOREACH (json_tree_get(state, "owners"), owner)
+        if (owner->key != NULL)
+            read_audience(get_owner(a, owner->key), owner);
     return a;
 }
 
@@ -547,10 +753,10 @@ struct trouble_alerts *trouble_alerts_free(struct trouble_alerts *a)
 {
     if (a == NULL)
         return NULL;
-    MAP_FOREACH (&a->incidents, entry)
-        remove_incident(a, entry->key);
-    map_free(&a->incidents);
-    buf_free(&a->messages);
+    MAP_FOREACH (&a->owners, entry)
+        remove_owner(a, entry->value);
+    map_free(&a->owners);
+    clear_audience(&a->admins);
     mem_free(a);
     return NULL;
 }

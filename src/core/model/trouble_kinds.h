@@ -201,7 +201,7 @@
       "Remove those who have left, and run `mesos user confirm`.", \
       "mesos user list")                                                                           \
     K(ALERT_FAILED, "alert_failed", WARNING, "cluster",                                            \
-      "Alerts are not delivered: {1}. The leading master keeps them, and tries again.",            \
+      "Alerts are not delivered: {1}. The leading master tries again, unless they were refused.",  \
       "Fix the program or the webhook of the setting `alert`. The log of the leading master has "  \
       "a program's output.",                                                                       \
       "mesos cluster test-alert")                                                                  \

@@ -189,7 +189,8 @@ static const struct flag rows[] = {
         "Not in Mesos. How long usage.db keeps a task after its end."),
     ROW(alert, FLAG_TEXT, NULL, FLAG_CLUSTER | FLAG_SECRET | FLAG_NOT_EMPTY,
         "Not in Mesos. A webhook's URL, or a program's absolute path. It gets each problem of the "
-        "cluster when it appears, and when it clears."),
+        "cluster, and each app that is down, failed release or failing cron job, when it appears, "
+        "and when it clears."),
     ROW(alert_delay, FLAG_DURATION, "30secs", FLAG_CLUSTER,
         "Not in Mesos. How long a problem, or its end, must last before --alert gets it."),
     ROW(backup_dir, FLAG_TEXT, DEFAULT_BACKUP_DIR, FLAG_CLUSTER,

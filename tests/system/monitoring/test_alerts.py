@@ -2,15 +2,17 @@
 """Alerts on real clusters (docs/admin/alerts.md). Their rules are in tests/unit/model/test_alerts.c."""
 
 import json
+import os
 import pathlib
+import subprocess
 
 import pytest
 
 from cli import DONE, FAILED, NOT_FOUND, Cli
 from group import CALM, Masters
-from harness import wait_for
+from harness import BIN, wait_for
 from lib.status import PATIENT
-from lib.webhook import Webhook
+from lib.webhook import CHATS, Webhook
 from marathon_service import Marathon
 from secure import run_secure
 
@@ -83,19 +85,78 @@ def test_a_drained_leader_may_be_down(cluster, hook):
     wait_outages(hook, [["other"], []])
 
 
-def test_a_package_that_is_down_is_sent(cluster, hook):
-    master = cluster.start_master(alert=hook.url, alert_delay="1secs")
+def start_failing_apps(cluster, master, *apps):
     cluster.start_agent(master)
     service = Marathon(cluster, master).start()
-    for app in {"id": "/own"}, {"id": "/backup/restic", "labels": {"MESOS_PACKAGE": "backup"}}:
-        assert service.ask("POST", "/v2/apps", {**app, "cmd": "exit 4", "cpus": 0.1, "mem": 16}).status == 201
+    for app in apps:
+        assert service.ask("POST", "/v2/apps", {**app, "cmd": "echo hunter2; exit 4", "cpus": 0.1, "mem": 16}).status == 201
+    return service
 
-    def list_apps(key):
-        return [one["subject"] for message in hook.messages for one in message[key] if one["kind"].startswith("app_")]
-    wait_for(lambda: list_apps("problems") and "/own is down" in master.get("/troubles").text, 60, lambda: "an app in %s" % hook.messages)
-    assert service.ask("DELETE", "/v2/apps/backup/restic?force=true").status == 200
-    wait_for(lambda: list_apps("cleared"), 60, lambda: "its end in %s" % hook.messages)
-    assert list_apps("problems") == list_apps("cleared") == ["/backup/restic"]
+
+def test_packages_apps_and_cron_jobs_are_sent_by_owner(cluster, hook):
+    master = cluster.start_master(alert=hook.url, alert_delay="1secs")
+    service = start_failing_apps(cluster, master, {"id": "/own", "user": "nobody"},
+                                 {"id": "/backup/restic", "labels": {"MESOS_PACKAGE": "backup"}})
+    job = {"id": "nightly", "run": {"cmd": "exit 3", "cpus": 0.1, "mem": 32, "disk": 0, "user": "daemon"}}
+    assert service.ask("POST", "/v1/jobs", job).status == 201
+    assert service.ask("POST", "/v1/jobs/nightly/schedules", {"id": "s", "cron": "0 0 1 1 *"}).status == 201
+    for _ in range(3):
+        Cli(cluster, master).run(["job", "run", "nightly", "--wait", "--service=" + service.address])
+
+    def list_work(key):
+        return {(message.get("user"), one["subject"]) for message in hook.messages for one in message[key]
+                if one["kind"].startswith(("app_", "job_"))}
+    apps = {(None, "/backup/restic"), ("nobody", "/own")}
+    wait_for(lambda: list_work("problems") == {*apps, ("daemon", "nightly")}, 90, lambda: "all work in %s" % hook.messages)
+    assert "hunter2" not in str(hook.messages)
+    for _, app in apps:
+        assert service.ask("DELETE", f"/v2/apps{app}?force=true").status == 200
+    wait_for(lambda: list_work("cleared") == apps, 60, lambda: "their ends in %s" % hook.messages)
+
+
+def test_a_message_that_a_program_cannot_send_to_its_owner_goes_to_the_admins(cluster):
+    program = pathlib.Path(cluster.path("mail"))
+    program.write_text('#!/bin/sh\ntest "$ALERT_USER" != nobody && echo "$ALERT_TEXT" >>"$0.${ALERT_USER:-admins}"\n')
+    program.chmod(0o755)
+    master = cluster.start_master(alert=str(program), alert_delay="1secs")
+    start_failing_apps(cluster, master, {"id": "/first", "user": "nobody"}, {"id": "/second", "user": "daemon"})
+
+    def read(recipient):
+        path = program.with_suffix("." + recipient)
+        return path.read_text() if path.exists() else ""
+    wait_for(lambda: "For nobody: Critical: /first is down" in read("admins") and "/second is down" in read("daemon"), 90, "both mails")
+    assert "/first" not in read("daemon") and "/second" not in read("admins")
+    wait_for(lambda: "alert_failed" not in master.get("/troubles").text, what="the end of the failure")
+
+
+def test_a_refused_message_is_shortened_or_dropped(cluster, hook):
+    hook.judge = lambda body, _: 422 if b"No longer true" in body else 413 if b"Fix: " in body else 200
+    master = cluster.start_master(alert=hook.url, alert_delay="1secs")
+    short = wait_for(lambda: hook.messages, 60, "the message that there is no agent")[0]
+    assert short["text"].startswith(short["subject"]) and short["omitted"] > 0
+    agent = cluster.start_agent(master)
+    wait_for(lambda: "HTTP status 422" in master.get("/troubles").text, 60, "the refusal of its end")
+    count = len(hook.messages)
+    agent.kill()
+    wait_for(lambda: len(hook.messages) > count, 60, "the next message")
+    wait_for(lambda: "alert_failed" not in master.get("/troubles").text, what="the end of the failure")
+
+
+@pytest.mark.parametrize("chat", CHATS)
+def test_a_chat_shows_short_and_long_messages(hook, chat):
+    host, hook.path, hook.judge = CHATS[chat]
+    url = "http://%s:%d%s" % (host, hook.server.server_port, hook.path)
+    for lines in ["first"], ["first", *(f'Critical: nó {n} "is" down' for n in range(900))], ["é" * 9000]:
+        hook.shown.clear()
+        message = {"text": "\n".join(lines) + "\n", "subject": lines[0], "cluster": "shop", "problems": []}
+        subprocess.run([os.path.join(BIN, "mesos-alert")], input=json.dumps(message).encode(), env={"MESETA_ALERT_TO": url}, check=True)
+        *kept, last = "\n".join(hook.shown).splitlines()
+        if len(lines[0]) > 2000:
+            assert len(kept[0]) > 900 and lines[0].startswith(kept[0]) and "`mesos status`" in last
+        elif len(lines) > 1:
+            assert len(kept) > 50 and kept == lines[:len(kept)] and "`mesos status`" in last
+        else:
+            assert (kept, last) == ([], "first")
 
 
 def test_messages_wait_for_a_webhook_that_is_down(cluster, hook):

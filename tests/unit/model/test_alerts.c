@@ -23,7 +23,7 @@ static struct arena *arena;
 static struct instant now;
 static struct buf stored;
 static struct map drained;
-static bool knows_backups;
+static bool knows_backups, has_recipients;
 
 static void ignore_log(void *ctx, enum log_level level, const char *file, int line,
                        const char *text, size_t size)
@@ -36,7 +36,8 @@ static void elect(void)
     troubles_free(set);
     trouble_alerts_free(alerts);
     set = troubles_new();
-    alerts = trouble_alerts_new(stored.size > 0 ? stored.data : NULL, DELAY_NS, now);
+    alerts =
+        trouble_alerts_new(stored.size > 0 ? stored.data : NULL, DELAY_NS, has_recipients, now);
 }
 
 static int set_up(void **state)
@@ -46,6 +47,7 @@ static int set_up(void **state)
     arena = arena_new(0, 0);
     now = (struct instant){.mono = NS_PER_S, .wall = 1000 * NS_PER_S};
     knows_backups = true;
+    has_recipients = false;
     elect();
     return 0;
 }
@@ -93,10 +95,11 @@ static void raise_one(enum trouble_kind kind, const char *subject)
 static const struct json_tree *deliver(void)
 {
     struct json_tree *json;
-    assert_non_null(trouble_alerts_first(alerts));
-    const char *text = arena_strdup(arena, trouble_alerts_first(alerts));
+    const char *text = trouble_alerts_next(alerts);
+    assert_non_null(text);
+    text = arena_strdup(arena, text);
     assert_int_equal(json_tree_read(arena, text, strlen(text), &json, NULL), 0);
-    trouble_alerts_drop_first(alerts);
+    trouble_alerts_drop(alerts);
     store();
     return json;
 }
@@ -105,7 +108,7 @@ static const struct json_tree *deliver(void)
 static const struct json_tree *expect(size_t problems, size_t cleared)
 {
     const struct json_tree *message = deliver();
-    assert_null(trouble_alerts_first(alerts));
+    assert_null(trouble_alerts_next(alerts));
     assert_int_equal(json_tree_get(message, "problems")->count, problems);
     assert_int_equal(json_tree_get(message, "cleared")->count, cleared);
     return message;
@@ -120,7 +123,7 @@ static void assert_says(const struct json_tree *message, const char *part)
 static void expect_silence(int seconds)
 {
     pass(seconds);
-    assert_null(trouble_alerts_first(alerts));
+    assert_null(trouble_alerts_next(alerts));
 }
 
 static void a_dead_node_is_two_messages(void **state)
@@ -142,6 +145,8 @@ static void a_dead_node_is_two_messages(void **state)
     raise_one(TROUBLE_AGENT_UNREACHABLE, "m3");
     expect_silence(300);
     troubles_clear(set, TROUBLE_AGENT_UNREACHABLE, "m3");
+    expect_silence(10);
+    troubles_clear(set, TROUBLE_APP_DOWN_NO_ROOM, "/db");
     expect_silence(100);
     troubles_clear(set, TROUBLE_MASTER_DOWN, "10.0.0.3:5050");
     troubles_clear(set, TROUBLE_NO_QUORUM_MARGIN, "masters");
@@ -242,7 +247,7 @@ static void a_thousand_nodes_are_a_few_messages(void **state)
     }
     pass(120);
     size_t count = 0, told = 0;
-    for (; trouble_alerts_first(alerts) != NULL; count++) {
+    for (; trouble_alerts_next(alerts) != NULL; count++) {
         assert_true(stored.size < 512 * 1024);
         const struct json_tree *message = deliver();
         assert_true(strlen(json_tree_text(message, "text")) < 16000); // Mattermost's limit
@@ -486,6 +491,104 @@ static void a_command_of_the_system_has_its_place(void **state)
     assert_null(strstr(json_tree_text(message, "text"), ":\n$ mesos "));
 }
 
+// ---- owners ----
+
+static void raise_of(const char *user, enum trouble_kind kind, const char *subject)
+{
+    troubles_raise(set, &(struct trouble){kind, subject, .user = user}, now);
+}
+
+static void each_owner_has_her_own_messages(void **state)
+{
+    (void)state;
+    raise_of("project:team", TROUBLE_APP_DOWN_CRASHES, "/team/web");
+    raise_of("project:team", TROUBLE_APP_NOT_SPREAD, "/team/worker");
+    raise_of("bob", TROUBLE_RUN_OVER_LIMIT, "17");
+    pass(60);
+    const struct json_tree *message = expect(1, 0);
+    assert_says(message, "[shop] For project team: Critical: /team/web is down");
+    assert_string_equal(json_tree_text(message, "user"), "project:team");
+
+    // A site that is down in another way has not recovered, also for the next leader.
+    elect();
+    raise_of("project:team", TROUBLE_APP_RECOVERING, "/team/web");
+    expect_silence(200);
+    troubles_clear(set, TROUBLE_APP_RECOVERING, "/team/web");
+    raise_of("project:team", TROUBLE_APP_DOWN_UNHEALTHY, "/team/web");
+    expect_silence(200);
+
+    troubles_clear(set, TROUBLE_APP_DOWN_UNHEALTHY, "/team/web");
+    raise_of("bob", TROUBLE_JOB_FAILING, "nightly");
+    pass(60);
+    elect();
+    for (int i = 0; i < 2; i++) {
+        message = deliver();
+        bool is_bobs = strcmp(json_tree_text(message, "user"), "bob") == 0;
+        assert_says(message,
+                    is_bobs ? "For bob: Warning: The job nightly" : "No longer true: /team/web");
+        assert_null(strstr(json_tree_text(message, "text"), is_bobs ? "team" : "nightly"));
+    }
+    assert_null(trouble_alerts_next(alerts));
+}
+
+static void an_owner_with_her_own_address_is_told_of_effects(void **state)
+{
+    (void)state;
+    has_recipients = true;
+    elect();
+    raise_one(TROUBLE_AGENT_DISCONNECTED, "m3");
+    raise_db(TROUBLE_APP_DOWN_AGENT_AWAY, false);
+    pass(60);
+    assert_false(json_tree_has(deliver(), "user"));
+    assert_says(expect(1, 0), "For ann: Critical: /db is down");
+    troubles_clear(set, TROUBLE_APP_DOWN_AGENT_AWAY, "/db"); // it runs on another node
+    pass(60);
+    assert_says(expect(0, 1), "For ann: No longer true");
+}
+
+static void many_failures_of_one_owner_hold_up_nobody(void **state)
+{
+    (void)state;
+    size_t count = 0;
+    for (int minute = 0; minute < 60; minute++) {
+        troubles_begin_survey(set);
+        for (int i = 0; i < 300; i++)
+            raise_of("bob", TROUBLE_APP_DOWN_CRASHES,
+                     arena_printf(arena, "/bob/%d/%d", minute / 2, i));
+        troubles_end_survey(set);
+        pass(60);
+        for (; trouble_alerts_next(alerts) != NULL && minute < 50; count++)
+            deliver();
+        assert_true(stored.size < 24 * 1024);
+    }
+    assert_in_range(count, 10, 16);
+    raise_of("ann", TROUBLE_APP_DOWN_CRASHES, "/ann/web");
+    raise_one(TROUBLE_NO_AGENTS, "cluster");
+    pass(60);
+    assert_false(json_tree_has(deliver(), "user"));
+    // Bob's message has had its attempts, and stays.
+    assert_string_equal(json_tree_text(deliver(), "user"), "ann");
+    assert_string_equal(json_tree_text(deliver(), "user"), "bob");
+}
+
+static void the_state_of_many_owners_is_limited(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 3000; i++)
+        raise_of(arena_printf(arena, "user%d", i / 10), TROUBLE_APP_DOWN_CRASHES,
+                 arena_printf(arena, "/%d", i));
+    for (int i = 0; i < 60; i++) {
+        pass(1);
+        assert_true(stored.size < 256 * 1024);
+        while (trouble_alerts_next(alerts) != NULL)
+            trouble_alerts_drop(alerts);
+    }
+    assert_true(stored.size > 128 * 1024);
+    raise_one(TROUBLE_NO_AGENTS, "cluster");
+    pass(31);
+    assert_false(json_tree_has(expect(1, 0), "user"));
+}
+
 int main(void)
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -509,6 +612,10 @@ int main(void)
         CASE(a_drained_node_that_stays_off_is_sent_with_its_apps),
         CASE(failed_backups_are_effects_of_a_closed_port),
         CASE(a_command_of_the_system_has_its_place),
+        CASE(each_owner_has_her_own_messages),
+        CASE(an_owner_with_her_own_address_is_told_of_effects),
+        CASE(many_failures_of_one_owner_hold_up_nobody),
+        CASE(the_state_of_many_owners_is_limited),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,6 +3,10 @@
 // Delivers the leader's alerts through mesos-alert, one at a time and in order. A message is stored
 // before it is sent, and dropped after it has arrived. So a failover may repeat a message that was
 // under way, but loses none.
+//
+// A message that is refused is sent again as its subject alone. If a webhook refuses that too, the
+// message is dropped. A program cannot tell a refusal from an outage, so it gets the subject after
+// each failure from the third on, and nothing is dropped until it takes one of the two.
 
 #include "model/trouble_alerts.h"
 
@@ -27,7 +31,7 @@
 #define RETRY_MAX_NS (60 * NS_PER_S)
 #define BACKUP_SLACK_NS (60 * NS_PER_S)
 
-enum { OUTPUT_SIZE_MAX = 1024 * 1024, FAILURE_SIZE = 200 };
+enum { OUTPUT_SIZE_MAX = 1024 * 1024, FAILURE_SIZE = 200, PROGRAM_ATTEMPTS = 3 };
 
 struct master_alerts {
     struct master_server *server;
@@ -35,7 +39,9 @@ struct master_alerts {
     char *helper;                 // the path of mesos-alert
     struct trouble_alerts *core;  // NULL until this master leads
     size_t write_count;           // of the state, which are not durable yet
-    struct program *program;      // sends the first message; or NULL
+    struct program *program;      // sends a message; or NULL
+    struct buf short_form;        // of that message; empty once it is being sent itself
+    unsigned failure_count;       // in a row
     int64_t retry_at, pause_ns;   // monotonic; and the last pause, or 0
     char failure[FAILURE_SIZE];   // of the last attempt; "": it has succeeded
     struct program *test_program; // sends a test message; or NULL
@@ -55,12 +61,13 @@ static int start(struct master_alerts *a, const char *message, program_end_fn *o
     int r = json_tree_read(arena, message, strlen(message), &json, err);
     if (r < 0)
         return r;
-    char *environment[5 + ARRAY_COUNT(inherited)] = {
+    char *environment[6 + ARRAY_COUNT(inherited)] = {
         arena_printf(arena, "MESETA_ALERT_TO=%s", a->flags->alert),
         arena_printf(arena, "ALERT_SUBJECT=%s", json_tree_text(json, "subject")),
         arena_printf(arena, "ALERT_TEXT=%s", json_tree_text(json, "text")),
+        arena_printf(arena, "ALERT_USER=%s", json_tree_text(json, "user")),
         arena_strdup(arena, "LANG=C.UTF-8")};
-    for (size_t i = 0, count = 4; i < ARRAY_COUNT(inherited); i++)
+    for (size_t i = 0, count = 5; i < ARRAY_COUNT(inherited); i++)
         if (getenv(inherited[i]) != NULL)
             environment[count++] = arena_printf(arena, "%s=%s", inherited[i], getenv(inherited[i]));
     const struct program_order order = {.arguments = (const char *[]){a->helper, NULL},
@@ -93,14 +100,14 @@ static void describe(const struct master_alerts *a, struct program_result *resul
 
 // ---- the queue ----
 
-static void send_first(struct master_alerts *a);
+static void send_next(struct master_alerts *a);
 
 static void on_stored(void *ctx, int result, const struct error *err)
 {
     (void)err; // after a failure the server ends
     struct master_alerts *a = ctx;
     if (result == 0 && --a->write_count == 0)
-        send_first(a);
+        send_next(a);
 }
 
 static void store(struct master_alerts *a)
@@ -122,32 +129,58 @@ static void retry_later(struct master_alerts *a, const char *output)
                 visible.size > 0 ? visible.data : "");
 }
 
-static void on_sent(void *ctx, struct program_result *result)
-{
-    struct master_alerts *a = ctx;
-    a->program = NULL;
-    if (result->end != PROGRAM_SUCCEEDED) {
-        describe(a, result, a->failure);
-        retry_later(a, a->flags->alert[0] == '/' ? result->errors : "");
-    } else if (!a->server->failed) {
-        a->failure[0] = '\0';
-        a->pause_ns = 0;
-        trouble_alerts_drop_first(a->core);
-        store(a);
-    }
-}
+static void on_sent(void *ctx, struct program_result *result);
 
-static void send_first(struct master_alerts *a)
+static void attempt(struct master_alerts *a, const char *message)
 {
-    const char *message = trouble_alerts_first(a->core);
     struct error err;
-    if (message == NULL || a->program != NULL || a->write_count > 0 || a->server->failed ||
-        env_now(a->server->env).mono < a->retry_at)
-        return;
     if (start(a, message, on_sent, &a->program, &err) < 0) {
         text_format(a->failure, sizeof(a->failure), HELPER " does not start");
         retry_later(a, err.text);
     }
+}
+
+static void on_sent(void *ctx, struct program_result *result)
+{
+    struct master_alerts *a = ctx;
+    bool is_program = a->flags->alert[0] == '/', has_failed = result->end != PROGRAM_SUCCEEDED;
+    bool is_refused = !is_program && WIFEXITED(result->status) &&
+                      WEXITSTATUS(result->status) == ALERT_EXIT_REFUSED;
+    a->program = NULL;
+    if (a->server->failed)
+        return;
+    a->failure[0] = '\0';
+    a->failure_count = has_failed ? a->failure_count + 1 : 0;
+    if (has_failed)
+        describe(a, result, a->failure);
+    bool seems_refused =
+        is_program && result->end == PROGRAM_FAILED && a->failure_count >= PROGRAM_ATTEMPTS;
+    if ((is_refused || seems_refused) && a->short_form.size > 0) {
+        log_warning("An alert was refused: %s. Sending only its subject", a->failure);
+        attempt(a, a->short_form.data);
+        buf_clear(&a->short_form);
+    } else if (has_failed && !is_refused) {
+        retry_later(a, is_program ? result->errors : "");
+    } else {
+        if (is_refused)
+            log_warning("An alert was refused again, and is dropped: %s", a->failure);
+        a->pause_ns = 0;
+        trouble_alerts_drop(a->core);
+        store(a);
+    }
+}
+
+static void send_next(struct master_alerts *a)
+{
+    if (a->program != NULL || a->write_count > 0 || a->server->failed ||
+        env_now(a->server->env).mono < a->retry_at)
+        return;
+    const char *message = trouble_alerts_next(a->core);
+    if (message == NULL)
+        return;
+    buf_clear(&a->short_form);
+    trouble_alerts_put_short(message, &a->short_form);
+    attempt(a, message);
 }
 
 static const char *name_cluster(const struct master_server *server)
@@ -191,7 +224,8 @@ void troubles_alerts_review(const struct master_troubles *t, struct instant now)
     if (a == NULL)
         return;
     if (a->core == NULL)
-        a->core = trouble_alerts_new(master_identity_alerts(a->server), a->flags->alert_delay, now);
+        a->core = trouble_alerts_new(master_identity_alerts(a->server), a->flags->alert_delay,
+                                     a->flags->alert[0] == '/', now);
     // A new leader finds a backup overdue only after two intervals.
     bool knows_backups =
         (now.mono - a->server->elected.mono - BACKUP_SLACK_NS) / 2 > a->flags->backup_interval;
@@ -200,7 +234,7 @@ void troubles_alerts_review(const struct master_troubles *t, struct instant now)
     if (trouble_alerts_review(a->core, t->set, cluster, &drained, knows_backups, now))
         store(a);
     map_free(&drained);
-    send_first(a);
+    send_next(a);
 }
 
 // ---- a test message ----
@@ -212,6 +246,7 @@ static void on_test_sent(void *ctx, struct program_result *result)
     a->test_program = NULL;
     if (result->end == PROGRAM_SUCCEEDED) {
         a->retry_at = 0;
+        a->failure[0] = '\0';
         http_respond_status(TAKE_PTR(a->test), 200);
         return;
     }
@@ -267,6 +302,7 @@ void troubles_alerts_free(struct master_troubles *t)
     program_cancel(a->program);
     program_cancel(a->test_program);
     trouble_alerts_free(a->core);
+    buf_free(&a->short_form);
     mem_free(a->helper);
     mem_free(a);
 }
