@@ -11,6 +11,7 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from typing import NoReturn
 
 import cluster
+import requested
 import restores
 from process import Failure, Json, log
 from repository import open_repository, read_time
@@ -29,21 +30,21 @@ class Task:
         self.round: Future[Json] | None = None  # the scheduled one
         self.open: Json = {}  # the service's open requests, by id
         self.work: dict[str, Future[Json]] = {}  # by the request's id
-        self.saves: list[Future[Json]] = []  # the work of the open requests to save
+        self.saves: list[tuple[Json, Future[Json]]] = []  # the open requests to save, and their work
         readers = ThreadPoolExecutor(2)
         self.threads = {"save": ThreadPoolExecutor(1), "restore": ThreadPoolExecutor(1), "list": readers, "find": readers}
         self.reported: object = None
         self.reported_at = 0.0
 
-    def is_awaited(self) -> bool:
-        """Whether a request to save waits for the scheduled round's thread."""
-        return any(not work.done() for work in self.saves)
+    def is_awaited(self, by_owner: bool) -> bool:
+        """Whether an owner's request to save, or else an admin's, waits for the scheduled round's thread."""
+        return any(not work.done() and ("user" in request) == by_owner for request, work in self.saves)
 
     def serve(self, key: str, request: Json) -> Json:
-        if request["action"] == "save":
+        if request["action"] == "save" and "user" not in request:
             result = self.rounds.run(is_asked=True, name=request.get("volume"))
         elif key in self.open:
-            result = restores.serve(request)
+            result = (requested if request["action"] == "save" else restores).serve(request)
         else:
             return {"error": "The request was given up"}
         shown = [{name: one[name] for name in one if name not in OWN_MEMBERS} for one in result.get("snapshots", [])]
@@ -56,7 +57,7 @@ class Task:
             request["action"] = request["action"].lower()
             if key not in self.work:
                 self.work[key] = self.threads[request["action"]].submit(self.serve, key, request)
-        self.saves = [self.work[key] for key, request in self.open.items() if request["action"] == "save"]
+        self.saves = [(request, self.work[key]) for key, request in self.open.items() if request["action"] == "save"]
 
     def start_round(self) -> None:
         if self.round is not None and self.round.done():

@@ -54,7 +54,8 @@ def read_snapshot(listed: Json) -> Json:
     snapshot = {"id": listed["id"][:8], "time": read_time(listed["time"]), "cluster": listed["hostname"], "path": listed["paths"][0],
                 "others": re.findall(r"/[^/]*\.tar", tags.get("with", ""))}
     if "volume" in tags and "user" in tags:
-        snapshot.update(volume=tags["volume"], user=tags["user"], size=int(tags.get("size", 1)), unprepared="unprepared" in tags)
+        snapshot.update(volume=tags["volume"], user=tags["user"], size=int(tags.get("size", 1)), unprepared="unprepared" in tags,
+                        requested="requested" in tags)
     return snapshot
 
 
@@ -118,7 +119,7 @@ class Repository:
         began = time.time()
         self.save([(cluster.mesos("cluster", "backup", "-"), self.make_sink(cluster_id, None, began, ["good"]))], began)
 
-    def save_volumes(self, cluster_id: str, volumes: list[Json], is_prepared: bool) -> None:
+    def save_volumes(self, cluster_id: str, volumes: list[Json], series: str) -> None:
         """Saves volumes of one node at one moment. Their snapshots get the same time, and name each other."""
         began, word, pairs = time.time(), os.urandom(16).hex(), []
         for volume in volumes:
@@ -126,7 +127,7 @@ class Repository:
                      "with": " ".join(path_of(other) for other in volumes if other is not volume)}
             tags = [f"{tag}={urllib.parse.quote(value)}" for tag, value in facts.items() if value]
             pairs.append((cluster.mesos("volume", "export", "--moment=" + word, f"--of={len(volumes)}", volume["id"], "-"),
-                          self.make_sink(cluster_id, volume, began, ["good" if is_prepared else "unprepared", *tags])))
+                          self.make_sink(cluster_id, volume, began, [series, *tags])))
         self.save(pairs, began)
 
     def save(self, pairs: list[tuple[Program, Program]], began: float) -> None:
@@ -160,12 +161,13 @@ class Repository:
         self.run(READ_S, "unlock")
 
     def remove_old(self, cluster_id: str) -> None:
-        """Each volume id has its own series, and so have its unprepared snapshots. The rules count snapshots, not their age."""
+        """Each volume id has its own series of good, unprepared and requested snapshots. The rules count snapshots, not their age."""
+        keep = os.environ["KEEP"].split()
         try:
             with pruning:
-                for kind in "good", "unprepared":
+                for kind, rules in ("good", keep), ("unprepared", keep), ("requested", ["--keep-last=" + os.environ["KEEP_REQUESTED"]]):
                     self.run(COPY_S, "forget", "--quiet", "--prune", "--host=" + cluster_id, "--tag=meseta," + kind,
-                             "--group-by=host,paths", *os.environ["KEEP"].split())
+                             "--group-by=host,paths", *rules)
         except RepositoryFailure as failure:
             hint = "" if failure.lock else ". If the repository is append-only, set the option prune=false, and prune it elsewhere"
             raise RepositoryFailure(f"Old snapshots stay: {failure}{hint}") from None

@@ -31,11 +31,29 @@ def group_volumes(volumes: list[Json]) -> list[list[Json]]:
     return [group[1] for group in groups]
 
 
+def is_in_stack(app: Json, name: str) -> bool:
+    stack = str(app["id"]).rpartition("/")[0]
+    return name in (stack, stack.rpartition("/")[2])
+
+
+def find_groups(volumes: list[Json], name: str | None) -> list[list[Json]]:
+    """The groups with the volume `name`, or else with the volumes of the stack that has this name or id. None: all."""
+    chosen = [one for one in volumes if name in (None, one["name"])]
+    if name and not chosen:
+        apps = cluster.list_apps_by_volume()
+        chosen = [one for one in volumes for app in cluster.find_apps(apps, one) if is_in_stack(app, name)]
+    return [group for group in group_volumes(volumes) if any(one in chosen for one in group)]
+
+
+def answer_not_found(name: str | None) -> Json:
+    return {"error": f"There is no volume or stack with volumes named '{name}'" if name else "There is no volume", "notFound": True}
+
+
 class Rounds:
     """One thread calls the methods. Others may read `problems` and `saved_at`, which are replaced and never changed in place."""
 
-    def __init__(self, report: Json, is_awaited: Callable[[], bool]):
-        """`report` is the last one of the task before this, if any. `is_awaited` tells whether a request waits for the thread."""
+    def __init__(self, report: Json, is_awaited: Callable[[bool], bool]):
+        """`report` is the last one of the task before this, if any. `is_awaited` is Task's."""
         # By the volume's name; "" is for the cluster and the repository.
         self.problems: dict[str, Json] = {one.get("volume", ""): one for one in report.get("problems", [])}
         # By the snapshots' path: the time of the last good one, or else of the first round that owed one.
@@ -76,7 +94,7 @@ class Rounds:
                 raise Failure(f"It is {group[0]['state']} (node {group[0]['node']})")
             failure = next(filter(None, [commands.prepare(volume) for volume in group]), None)
             if failure is None or not has_copy:
-                repository.save_volumes(cluster_id, group, failure is None)
+                repository.save_volumes(cluster_id, group, "good" if failure is None else "unprepared")
             if failure is not None:
                 raise type(failure)(f"{failure}. The files were copied anyway, but a restore prefers the last complete backup")
             for volume in group:
@@ -102,9 +120,11 @@ class Rounds:
 
     def save_groups(self, repository: Repository, cluster_id: str, groups: list[list[Json]], is_asked: bool, copied: set[str]) -> None:
         """Groups without a command come first, and the latest failure comes last. `copied` has the paths saved in this interval."""
-        commands = Commands(lambda: not is_asked and self.is_awaited())
+        commands = Commands(lambda: not is_asked and self.is_awaited(False))
+        before = self.saved_at
         for group in sorted(groups, key=lambda group: max((self.failed_at(one["name"]), bool(commands.find(one))) for one in group)):
-            if commands.must_yield():
+            # An owner waits for one more saved group, so that her requests cannot keep the round from its end.
+            if commands.must_yield() or (not is_asked and self.saved_at != before and self.is_awaited(True)):
                 raise Interrupted
             self.save_group(repository, cluster_id, group, commands, copied.issuperset(map(path_of, group)), is_asked)
 
@@ -123,7 +143,8 @@ class Rounds:
         """Saves what is due. The repository says what that is, so a task on another master goes on with an interrupted round."""
         now = time.time()
         # A clock may have been wrong.
-        own = [one for one in repository.list_snapshots() if one["cluster"] == cluster_id and one["time"] < now + 60]
+        own = [one for one in repository.list_snapshots() if one["cluster"] == cluster_id and one["time"] < now + 60
+               and not one.get("requested")]
         began = max((one["time"] for one in own if "volume" not in one), default=0)
         volumes = cluster.list_volumes()
         self.take_stock(own, volumes, now)
@@ -152,7 +173,7 @@ class Rounds:
             self.clear("")
 
     def run(self, is_asked: bool = False, name: str | None = None) -> Json:
-        """Runs a round, or saves only the group of the volume `name`. Returns the result for a person who has asked."""
+        """Runs a round, or saves only the groups of `name`. Returns the result for a person who has asked."""
         started = time.time()
         saved = []
         try:
@@ -161,12 +182,12 @@ class Rounds:
                 repository.remove_stale_locks()
                 if name is None:
                     self.save_all(repository, cluster_id, is_asked)
-                elif groups := [group for group in group_volumes(cluster.list_volumes()) if any(one["name"] == name for one in group)]:
+                elif groups := find_groups(cluster.list_volumes(), name):
                     self.save_groups(repository, cluster_id, groups, is_asked, set())
                 else:
-                    return {"error": f"There is no volume '{name}'", "notFound": True}
+                    return answer_not_found(name)
                 saved = [one for one in repository.list_snapshots() if one["time"] >= started] if is_asked else []
-            keys = list(self.problems) if name is None else [name]
+            keys = list(self.problems) if name is None else [one["name"] for group in groups for one in group]
         except Interrupted:
             return {}
         except Exception as error:

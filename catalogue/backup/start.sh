@@ -8,7 +8,7 @@ needs mesos
 for tool in restic python3; do
     command -v "$tool" >/dev/null || lacks "$tool. Run on all masters: apt install $tool"
 done
-for part in cluster main preparation process repository restores rounds; do
+for part in cluster main preparation process repository requested restores rounds; do
     printenv "SOURCE_$part" >"$part.py"
     unset "SOURCE_$part"
 done

@@ -15,6 +15,7 @@ import time
 import pytest
 
 import leftovers
+from cli import FAILED, NOT_FOUND
 from harness import BIN, BOTH_PYTHONS, ROOT, find_port, wait_for
 from lib.node_volumes import make_tar
 from lib.remote_backups import APP, PASSWORD, World
@@ -101,7 +102,8 @@ def test_a_member_restores_only_her_own(secure):
     assert w.list("bob") == []
     for words in "notes", f"notes --snapshot={second}", "stock --as=mine":
         assert "no such backup" in w.refusal("bob", "volume restore --yes " + words)
-    for line in "volume backups --user=ann", "volume backups --project=shop", "volume restore notes --user=ann --as=mine", "volume backup":
+    for line in "volume backups --user=ann", "volume backups --project=shop", "volume restore notes --user=ann --as=mine", \
+            "volume backup --user=ann", "volume backup stock --project=shop":
         assert "may not" in w.refusal("bob", line)
     assert "may not" in w.refusal("vic", "volume backups")
     w.do("admin", "volume backup notes")
@@ -137,6 +139,60 @@ def test_a_member_restores_only_her_own(secure):
     for words in "--yes", "--as=other":
         assert "nothing was changed" in w.refusal("ann", "volume restore large " + words)
     assert w.read("ann", "large") == "newer" and "other" not in w.do("ann", "volume list -q").split()
+
+
+def test_members_and_ci_back_up_their_own(secure):
+    w = World(secure)
+    w.install(keep_last=1, keep_daily=0, keep_weekly=0, keep_monthly=0, keep_requested=2, owner_requests=5)
+    w.do("admin", "project create team ann")
+    ci = {"environment": {"MESOS_TOKEN": w.do("admin", "logins add ci --project=team -q").strip(), "MESOS_MEMBERSHIP": ""}}
+    w.fill("ann", "notes", "scheduled")
+    w.fill("bob", "diary", "of bob")
+    for name in "db", "files":
+        w.deploy("ann", "/ann/shop/" + name, "test ! -e db/fail", container=having(name))
+    w.fill("ann", "team.other", "x", "--project=team")
+    w.do("admin", "volume backup")
+
+    def save(who, words="", **options):
+        return [one["volume"] for one in json.loads(w.do(who, "volume backup -o json " + words, **options))]
+
+    assert sorted(save("ann", "shop")) == ["db", "files"]
+    assert save("eve", **ci) == save("ann", "team.other") == ["team.other"] and save("bob") == ["diary"]
+    for who, name, options in ("bob", "notes", {}), ("bob", "/ann/shop", {}), ("eve", "notes", ci), ("bob", "absent", {}):
+        status, said = w.run(who, "volume backup " + name, **options)
+        assert status == NOT_FOUND and f"no volume or stack with volumes named '{name}'" in said, said
+    assert "may not" in w.refusal("vic", "volume backup")
+
+    # A failure is its caller's alone.
+    w.do("ann", "app exec /ann/shop/db touch db/fail")
+    status, said = w.run("ann", "volume backup /ann/shop")
+    assert status == FAILED and "has ended with status 1" in said, said
+    w.do("ann", "app exec /ann/shop/db rm db/fail")
+    assert not w.problems()
+
+    # Her backups have their own limit and retention.
+    (scheduled,) = w.list("ann", "notes")
+    w.fill("ann", "notes", "requested")
+    for _ in range(3):
+        assert save("ann", "notes") == ["notes"]
+    assert "owner_requests" in w.refusal("ann", "volume backup notes") and save("bob") == ["diary"]
+    w.do("admin", "app restart " + APP)
+    wait_for(lambda: len(w.list("ann", "notes")) == 3, 90, "the retention")
+    assert w.list("ann", "notes")[0] == scheduled and w.do("ann", "volume backups notes").count("requested") == 2
+    w.do("ann", "volume restore notes --as=copy")
+    assert w.read("ann", "copy") == "requested"
+
+    # They do not stand in for a round's snapshot.
+    w.restic("backup", "--stdin", "--stdin-filename=cluster.tar", "--tag=meseta,good", "--host=" + w.do("admin", "cluster-id").strip())
+    save("bob")
+    before = {one["id"] for one in w.list("bob")}
+    w.do("admin", "app restart " + APP)
+    wait_for(lambda: any(one["id"] not in before and not one["requested"] for one in w.list("bob")), 90, "the round's snapshot")
+
+    # The package of 0.6.0 would save any owner's volume.
+    labels = {key: value for key, value in w.app()["labels"].items() if key != "MESOS_PACKAGE_OWNER_BACKUPS"}
+    assert secure.request("admin", "PATCH", f"/v2/apps{APP}?force=true", {"labels": labels}, to=secure.service).status == 200
+    assert "mesos package update backup" in w.refusal("bob", "volume backup")
 
 
 def test_commands_failures_and_retention(secure):

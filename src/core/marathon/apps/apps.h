@@ -39,6 +39,7 @@ void deployments_cancel(struct marathon *m, const char *id); // if there is one;
 // ---- the package `backup` (backups.c) ----
 void backups_begin(struct marathon *m);
 void backups_free(struct marathon *m);
+bool backups_are_installed(struct marathon *m);
 bool backups_find_troubles(struct findings *f); // a findings_fn
 
 // ---- the API ----

@@ -18,6 +18,7 @@
 #include "proto/marathon_requests.shape.h"
 
 #define PACKAGE_LABEL "MESOS_PACKAGE_BACKUPS"
+#define OWNER_LABEL "MESOS_PACKAGE_OWNER_BACKUPS" // its task heeds the `user` of a request to save
 #define SILENCE_NS (120 * NS_PER_S) // the task reports every 15 seconds, but may be moving
 #define LEFT_NS (30 * NS_PER_S)     // a request is dropped once nobody has asked for it that long
 
@@ -73,19 +74,19 @@ void backups_free(struct marathon *m)
 
 // ---- the package's app ----
 
-static bool is_of_package(const struct app *app)
+static bool has_label(const struct app *app, const char *label)
 {
     const Marathon__App *d = app != NULL && !app->is_removed ? app->current.definition : NULL;
-    return d != NULL && definition_find_text(d->labels, d->n_labels, PACKAGE_LABEL) != NULL;
+    return d != NULL && definition_find_text(d->labels, d->n_labels, label) != NULL;
 }
 
 // Returns whether the package is installed. `candidate` becomes its app if it has none yet.
 static bool find_app(struct marathon *m, const struct app *candidate)
 {
     struct backups *all = m->backups;
-    if (all->app != NULL && !is_of_package(app_find(m, all->app)))
+    if (all->app != NULL && !has_label(app_find(m, all->app), PACKAGE_LABEL))
         forget_app(all);
-    if (all->app == NULL && is_of_package(candidate)) {
+    if (all->app == NULL && has_label(candidate, PACKAGE_LABEL)) {
         all->app = mem_strdup(candidate->id);
         all->heard_at = m->now.mono;
         all->overdue_at = m->now.mono + SILENCE_NS;
@@ -93,17 +94,23 @@ static bool find_app(struct marathon *m, const struct app *candidate)
     return all->app != NULL;
 }
 
+bool backups_are_installed(struct marathon *m)
+{
+    if (!find_app(m, NULL)) // a new leader may not have inspected the apps yet
+        MAP_FOREACH (apps_all(m), entry)
+            find_app(m, entry->value);
+    return m->backups->app != NULL;
+}
+
 // Returns false after it has answered.
 static bool require_package(struct rest_call *c)
 {
-    if (!find_app(c->marathon, NULL)) // a new leader may not have inspected the apps yet
-        MAP_FOREACH (apps_all(c->marathon), entry)
-            find_app(c->marathon, entry->value);
-    if (c->marathon->backups->app == NULL)
-        marathon_answer_error(c->answer, 409,
-                              "The package backup is not installed. An admin runs `mesos package "
-                              "install backup`");
-    return c->marathon->backups->app != NULL;
+    if (backups_are_installed(c->marathon))
+        return true;
+    marathon_answer_error(c->answer, 409,
+                          "The package backup is not installed. An admin runs `mesos package "
+                          "install backup`");
+    return false;
 }
 
 bool backups_find_troubles(struct findings *f)
@@ -148,7 +155,8 @@ static void show_request(struct rest_call *c, const struct backup_request *reque
     json_object_close(&w);
 }
 
-// Fills in a member's own account. Only an admin's request can be without a `user`.
+// Fills in a member's own account, or her project whose volume she saves. Only an admin's request
+// can be without a `user`.
 static bool check_request(struct rest_call *c, Marathon__BackupRequest *given)
 {
     const struct backups *all = c->marathon->backups;
@@ -159,10 +167,13 @@ static bool check_request(struct rest_call *c, Marathon__BackupRequest *given)
             return false;
         }
     }
+    bool saves = text_is_equal_nocase(given->action, "save");
+    if (saves && given->user == NULL && given->volume != NULL &&
+        map_has(volumes_all(c->marathon), given->volume) &&
+        asker_owns(c, volumes_find_user(c->marathon, given->volume)))
+        given->user = TEXT(volumes_find_user(c->marathon, given->volume));
     if (given->user == NULL)
         given->user = TEXT(asker_member(c));
-    if (c->request->rights != MARATHON_ADMIN && text_is_equal_nocase(given->action, "save"))
-        return asker_refuse(c, "start a backup");
     if (c->request->rights != MARATHON_ADMIN && !asker_owns(c, given->user))
         return asker_refuse(c, "use the backups of another user");
     size_t open = 0;
@@ -172,6 +183,12 @@ static bool check_request(struct rest_call *c, Marathon__BackupRequest *given)
     }
     if (!require_package(c))
         return false;
+    if (saves && given->user != NULL && !has_label(app_find(c->marathon, all->app), OWNER_LABEL)) {
+        marathon_answer_error(c->answer, 409,
+                              "The installed package backup is too old for an owner's backup. An "
+                              "admin runs `mesos package update backup`");
+        return false;
+    }
     if (open >= OPEN_PER_USER_MAX)
         marathon_answer_error(c->answer, 429, "%zu requests of this user wait. Try again later",
                               open);

@@ -99,8 +99,9 @@ static int ask_and_print(struct cli *cli, const struct order *order, const char 
                                                 {"USER", CLI_COLUMN_TEXT},
                                                 {"TAKEN", CLI_COLUMN_TEXT},
                                                 {"NOTE", CLI_COLUMN_TEXT}};
-    static const char *const notes[2][2] = {{"-", "incomplete"},
-                                            {"earlier volume", "earlier volume; incomplete"}};
+    static const char *const notes[2][3] = {
+        {"-", "incomplete", "requested"},
+        {"earlier volume", "earlier volume; incomplete", "earlier volume; requested"}};
     const struct json_tree *snapshots;
     int r = ask(cli, order, progress, &snapshots, err);
     if (r != 0)
@@ -116,8 +117,10 @@ static int ask_and_print(struct cli *cli, const struct order *order, const char 
         cli_table_add(table, is_volume ? json_tree_text(one, "volume") : "(cluster)");
         cli_table_add(table, is_volume ? json_tree_text(one, "user") : "-");
         cli_table_add(table, cli_text_time(cli->arena, json_tree_number(one, "time")));
-        cli_table_add(
-            table, notes[json_tree_is_true(one, "earlier")][json_tree_is_true(one, "unprepared")]);
+        size_t series = json_tree_is_true(one, "unprepared")  ? 1
+                        : json_tree_is_true(one, "requested") ? 2
+                                                              : 0;
+        cli_table_add(table, notes[json_tree_is_true(one, "earlier")][series]);
     }
     cli_table_print_or(table, "There are no backups");
     return 0;
@@ -125,8 +128,11 @@ static int ask_and_print(struct cli *cli, const struct order *order, const char 
 
 int cli_volume_backup(struct cli *cli, struct error *err)
 {
-    const struct order order = {.action = "save", .volume = cli->words[0]};
-    return ask_and_print(cli, &order, "Backing up. Ctrl-C leaves the backup running", err);
+    struct order order = {.action = "save", .volume = cli->words[0]};
+    int r = cli_named_owner(cli, &order.user, err);
+    return r != 0 ? r
+                  : ask_and_print(cli, &order, "Backing up. Ctrl-C leaves a begun backup running",
+                                  err);
 }
 
 int cli_volume_backups(struct cli *cli, struct error *err)

@@ -101,11 +101,14 @@ const struct cli_command cli_volume_commands[] = {
      .has_ids = true,
      .run = cli_volume_run_import},
     {.name = "volume backup",
-     .summary = "Back up the cluster and all volumes now.",
-     .help = "It needs the package backup, and an admin.",
+     .summary = "Back up volumes now, and wait for that.",
+     .help = "It needs the package backup. NAME is a volume or a stack. Without it, a member backs "
+             "up all "
+             "her volumes, and an admin the cluster and all volumes.",
      .words = {OPTIONAL("NAME", CLI_TEXT)},
-     .flags = {AT_SERVICE},
-     .examples = {{"volume backup", "everything"}, {"volume backup pgdata", "only this volume"}},
+     .flags = {AT_SERVICE, OWNER, CLI_PROJECT_FLAG},
+     .examples = {{"volume backup", "everything"},
+                  {"volume backup shop --project=team", "a stack, before a migration"}},
      .has_output = true,
      .run = cli_volume_backup},
     {.name = "volume backups",
