@@ -153,8 +153,8 @@
     K(APP_VOLUME_AWAY, "app_volume_away", CRITICAL, "app",                                         \
       "{0} is down, since its volume {1} is on {2}, which is not connected.",                      \
       "Start that node, or its agent. Only if it is lost, stop the apps with that volume, "        \
-      "destroy the volume with `mesos volume remove`, and restore an export with `mesos volume "   \
-      "import`.",                                                                                  \
+      "destroy the volume with `mesos volume remove`, and bring back a backup with `mesos volume " \
+      "restore`, or an export with `mesos volume import`.",                                        \
       "mesos volume list")                                                                         \
     K(APP_VOLUME_GONE, "app_volume_gone", CRITICAL, "app",                                         \
       "An instance of {0} does not start, since its volume {1} is on a node that the restored "    \

@@ -24,6 +24,7 @@
 #include "net/tls_session.h"
 #include "net/tls_trust.h"
 #include "remote/cli_curl.h"
+#include "remote/cli_login_token.h"
 #include "remote/cli_membership.h"
 #include "remote/cli_progress.h"
 #include "remote/cli_warning_codes.h"
@@ -218,8 +219,12 @@ int cli_curl_error(CURLcode code, const char *text, const struct address *addres
     AUTO_FREE char *refusal = tls_trust_take_refusal(&cause);
     if (refusal != NULL)
         text = refusal;
-    int r = error_set(err, CLI_ERROR_UNREACHABLE, "%s:%u: %s", address->host, address->port,
-                      text[0] != '\0' ? text : curl_easy_strerror(code));
+    const char *advice = "";
+    if (code == CURLE_PEER_FAILED_VERIFICATION && cli_login_token_is_applied())
+        advice = ". If the cluster has a new CA, as after a master's removal, an admin replaces "
+                 "$" CLI_TOKEN_VARIABLE " with `mesos logins add NAME --project=PROJECT`";
+    int r = error_set(err, CLI_ERROR_UNREACHABLE, "%s:%u: %s%s", address->host, address->port,
+                      text[0] != '\0' ? text : curl_easy_strerror(code), advice);
     return error_tag(err, cause, r);
 }
 

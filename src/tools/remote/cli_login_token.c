@@ -16,6 +16,8 @@
 #include "membership/membership.h"
 #include "model/project.h"
 
+static bool is_applied;
+
 static void put_token(const struct json_tree *account, const struct roster *roster, struct buf *out)
 {
     const Meseta__Roster__Roster *message = roster_message(roster);
@@ -76,7 +78,13 @@ int cli_login_token_apply(struct cli *cli, struct error *err)
     setenv("LIBPROCESS_SSL_ENABLED", "true", true); // the secret is never sent in the clear
     setenv("MESOS_PROJECT", token.project, false);
     unsetenv(CLI_TOKEN_VARIABLE);
+    is_applied = true;
     return 0;
+}
+
+bool cli_login_token_is_applied(void)
+{
+    return is_applied;
 }
 
 int cli_agent_check(const struct cli *cli, const struct cli_answer *answer, struct error *err)

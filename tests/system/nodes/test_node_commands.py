@@ -154,10 +154,19 @@ def test_one_command_removes_a_node_of_a_secure_cluster(secure):
     def list_nodes():
         return {node["name"]: (node["state"], node["labels"]) for node in json.loads(secure.mesos("admin", "node", "list", "-o", "json"))}
 
+    def ask_as_ci(token):
+        return secure.run("ann", "mesos", "node", "list", environment={"MESOS_TOKEN": token.strip(), "MESOS_MEMBERSHIP": ""})
+
+    secure.mesos("admin", "project", "create", "team", "ann")
+    add_login = "admin", "logins", "add", "ci", "--project=team", "-q"
+    token = secure.mesos(*add_login)
     done = secure.run("admin", "mesos", "node", "remove", "m3", "--yes")
     assert done.returncode == 0 and "2 masters will remain, of which 0 may fail" in done.stderr, done
     assert "agent gone" not in done.stdout and secure["m3"].agent.process.wait(30) is not None
     wait_for(lambda: secure.run("admin", "mesos", "node", "info", "a1").stdout.count("active"), 30, "the other agent")
+    assert "`mesos logins add`" in done.stdout
+    wait_for(lambda: "`mesos logins add" in ask_as_ci(token).stderr, 30, lambda: ask_as_ci(token))
+    assert ask_as_ci(secure.mesos(*add_login)).returncode == 0
     assert list_nodes() == {"a1": ("active", {"rack": "r7"}), "m1": ("no_agent", {}), "m2": ("no_agent", {"rack": "r8"})}
     assert len(json.loads(secure.mesos("admin", "group", "status", "-o", "json"))["members"]) == 2
 

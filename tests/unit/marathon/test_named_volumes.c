@@ -374,6 +374,10 @@ static void test_an_app_waits_for_the_node_of_its_volume(void **state)
     assert_int_equal(w->task_count, 1);
     assert_string_equal(list(&c), "data a1 100 unreachable");
     send(&c, "POST", "/v2/volumes/data/move", "{'node':'a0'}", 409, "unreachable");
+    send(&c, "GET", "/v2/apps/db", "", 200, "`mesos volume import`");
+    send(&c, "POST", "/v2/apps",
+         "{'id':'backup','cmd':'x','instances':0,'labels':{'MESOS_PACKAGE_BACKUPS':'1'}}", 201, "");
+    send(&c, "GET", "/v2/apps/db", "", 200, "`mesos volume restore data`");
     world_return_agent(w, 1);
     pass(&c, 20);
     expect_db(&c, 1, 1);
@@ -727,6 +731,11 @@ static void test_a_move_seals_only_after_the_tasks_have_ended(void **state)
     assert_true(w->tasks[0].is_killed && !w->tasks[0].is_over);
     assert_int_equal(c.asked_count, 0);
     w->ends_slowly = false;
+    c.cleans_up_slowly = true;
+    pass(&c, 20);
+    send(&c, "GET", "/v2/volumes/data", "", 200,
+         "waits until no task or import on a1 has the volume");
+    c.cleans_up_slowly = false;
     pass(&c, 50);
     expect_db(&c, 2, 2);
     finish(&c);

@@ -29,6 +29,7 @@ struct cluster {
     size_t judged;          // tasks
     const char *asked[8][3];
     size_t asked_count;
+    bool cleans_up_slowly;   // a container has its volume after its task has ended
     int copy_status;         // that each copy gets; 0: it goes well
     const char *slow_prefix; // of the ids whose copies do not end; may be NULL
 };
@@ -72,7 +73,8 @@ static inline void on_ask_agent(void *ctx, const struct marathon_agent_request *
 static inline int answer(struct cluster *c, const char *path, const struct json_tree *body)
 {
     struct directory *d = directory(c, json_tree_text(body, "id"));
-    if (strcmp(path, "/volumes/seal") == 0 && is_mounted(&c->w, json_tree_text(body, "id")))
+    if (strcmp(path, "/volumes/seal") == 0 &&
+        (c->cleans_up_slowly || is_mounted(&c->w, json_tree_text(body, "id"))))
         return 409;
     if (strcmp(path, "/volumes/unseal") == 0 && d->is_empty)
         return 409;

@@ -9,6 +9,7 @@
 #include "base/codes.h"
 #include "marathon/agents/nodes.h"
 #include "marathon/agents/presence.h"
+#include "marathon/apps/apps.h"
 #include "marathon/apps/group.h"
 #include "marathon/apps/move.h"
 #include "marathon/apps/rest_change.h"
@@ -420,8 +421,11 @@ void warn_of_app(struct rest_call *c, const struct app *app)
         rest_warn_of(c, CODE_VOLUME_AWAY,
                      "%s: its volume '%s' is on %s, which is not connected. Start that node. If it "
                      "is lost, stop the apps that mount it, with --wait, run `mesos volume "
-                     "remove %s`, and restore an export with `mesos volume import`",
-                     app->id, away, node, away);
+                     "remove %s`, and %s",
+                     app->id, away, node, away,
+                     backups_are_installed(c->marathon)
+                         ? arena_printf(c->arena, "then `mesos volume restore %s`", away)
+                         : "restore an export with `mesos volume import`");
     else if (obstacle != NULL && app->scheduled_count > 0)
         rest_warn(c, "%s: no task starts, since %s", app->id, obstacle);
     if (app_tell_limit(app) != NULL)

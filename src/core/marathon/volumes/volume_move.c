@@ -301,7 +301,11 @@ static void take_failure(struct marathon *m, struct volume *v, struct volume_cop
     bool is_early = copy == v->target && m->now.mono - v->transfer.progress_at < UNKNOWN_NS;
     mem_free(TAKE_PTR(v->transfer.ticket));
     if (may_pass(status) || (status == 404 && is_early)) {
-        volume_note(m, v, "The move waits for %s: %.500s", copy->node, text);
+        if (status == 409 && copy == v->current) // an ended task's container may still have it
+            volume_note(m, v, "The move waits until no task or import on %s has the volume",
+                        copy->node);
+        else
+            volume_note(m, v, "The move waits for %s: %.500s", copy->node, text);
         copy->ask_at = m->now.mono + (status == 409 || status == 404 ? POLL_NS : RETRY_NS);
         return;
     }

@@ -82,7 +82,8 @@ static void tell_removal(struct cli *cli, const char *name, const struct json_tr
     if (strcmp(authority, "replaced") == 0)
         more = arena_printf(cli->arena,
                             " The CA is new, and the masters refuse earlier tokens. Delete those "
-                            "from your scripts, since %s could still answer them.",
+                            "from your scripts, since %s could still answer them. CI pipelines "
+                            "need new tokens from `mesos logins add`.",
                             name);
     cli_done(cli, "name", name, "removed", "Removed the machine %s.%s", name, more);
     JSON_TREE_FOREACH (json_tree_get(json, "agents"), id)
