@@ -95,6 +95,11 @@ class Story:
         commands = "".join(step.commands for step in self.reader.steps if step.section == "Deploy")
         assert len(re.findall("[|\n]", commands)) <= 5 and "sudo" not in commands
         self.reader.follow("Deploy", "Add staging")
+        passwords = {self.login.check(f"mesos app exec /{project}/shop/db cat /run/secrets/db_password", "ann")
+                     for project in ("team", "staging")}
+        assert len(passwords) == 2
+        status, output = self.login.run("mesos app deploy compose.yaml --project=staging", "ann")  # without SITE
+        assert status != 0 and SITE in output, output
         assert "Accepted" in self.login.check("mesos app logs --project=team --stderr shop/web", "ann")
 
     def update_and_renew(self):
@@ -107,9 +112,9 @@ class Story:
         assert self.list_tasks("/team/shop/db")[0]["id"] == database
 
     def remove_staging(self):
-        for stack, is_reached in ("staging", True), ("shop", False):
-            address = self.list_tasks(f"/team/{stack}/db")[0]["ipAddresses"][-1]
-            status, output = self.login.run("mesos app exec /team/staging/db pg_isready -h " + address["ipAddress"], "ann")
+        for project, is_reached in ("staging", True), ("team", False):
+            address = self.list_tasks(f"/{project}/shop/db")[0]["ipAddresses"][-1]
+            status, output = self.login.run("mesos app exec /staging/shop/db pg_isready -h " + address["ipAddress"], "ann")
             assert status == (0 if is_reached else 2), output
         self.reader.follow("Remove a stack")
         self.reader.check_all_ran()
