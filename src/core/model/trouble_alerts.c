@@ -190,7 +190,8 @@ static bool is_of_owner(const struct trouble_alerts *a, const struct trouble *tr
     return trouble_is_of_part(kind, "job") ||
            (trouble_is_of_part(kind, "app") && severity == TROUBLE_IS_CRITICAL) ||
            kind == TROUBLE_APP_EXITED || kind == TROUBLE_STEP_FAILED ||
-           kind == TROUBLE_DEPLOYMENT_STUCK;
+           kind == TROUBLE_DEPLOYMENT_STUCK || kind == TROUBLE_RELEASE_FAILED ||
+           kind == TROUBLE_CRON_FAILING || kind == TROUBLE_CRON_LATE;
 }
 
 static bool concerns(const struct review *r, const struct trouble *trouble)

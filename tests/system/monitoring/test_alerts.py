@@ -114,6 +114,22 @@ def test_packages_apps_and_cron_jobs_are_sent_by_owner(cluster, hook):
     wait_for(lambda: list_work("cleared") == apps, 60, lambda: "their ends in %s" % hook.messages)
 
 
+def test_each_owner_is_told_of_her_failed_release(cluster, hook):
+    master = cluster.start_master(alert=hook.url, alert_delay="1secs")
+    service = start_failing_apps(cluster, master)
+    owners = "nobody", "daemon"
+    for user in owners:
+        step = {"id": f"/{user}/shop/migrate", "user": user, "cmd": "exit 3", "cpus": 0.1, "mem": 16, "runOnce": {},
+                "labels": {"MESOS_STACK": "shop"}}
+        answer = service.ask("PUT", f"/v2/stacks/{user}/shop", {"apps": [step]})
+        assert answer.status < 300, answer.text
+
+    def list_failed():
+        return {(message.get("user"), one["subject"]) for message in hook.messages for one in message["problems"]
+                if one["kind"] == "release_failed"}
+    wait_for(lambda: list_failed() == {(user, f"/{user}/shop") for user in owners}, 60, lambda: "both releases in %s" % hook.messages)
+
+
 def test_a_message_that_a_program_cannot_send_to_its_owner_goes_to_the_admins(cluster):
     program = pathlib.Path(cluster.path("mail"))
     program.write_text('#!/bin/sh\ntest "$ALERT_USER" != nobody && echo "$ALERT_TEXT" >>"$0.${ALERT_USER:-admins}"\n')

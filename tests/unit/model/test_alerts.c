@@ -531,6 +531,16 @@ static void each_owner_has_her_own_messages(void **state)
     assert_null(trouble_alerts_next(alerts));
 }
 
+static void an_owner_is_told_of_releases_and_schedules(void **state)
+{
+    (void)state;
+    raise_of("ann", TROUBLE_RELEASE_FAILED, "/ann/shop");
+    raise_of("ann", TROUBLE_CRON_FAILING, "/ann/shop/report");
+    raise_of("ann", TROUBLE_CRON_LATE, "/ann/shop/mail");
+    pass(60);
+    expect(3, 0);
+}
+
 static void an_owner_with_her_own_address_is_told_of_effects(void **state)
 {
     (void)state;
@@ -613,6 +623,7 @@ int main(void)
         CASE(failed_backups_are_effects_of_a_closed_port),
         CASE(a_command_of_the_system_has_its_place),
         CASE(each_owner_has_her_own_messages),
+        CASE(an_owner_is_told_of_releases_and_schedules),
         CASE(an_owner_with_her_own_address_is_told_of_effects),
         CASE(many_failures_of_one_owner_hold_up_nobody),
         CASE(the_state_of_many_owners_is_limited),
