@@ -19,6 +19,7 @@
 
 #include "auth/roster.h"
 #include "base/log.h"
+#include "base/mem.h"
 #include "marathon/definition/id.h"
 #include "marathon/definition/runtime.h"
 #include "marathon/stacks/stack.h"
@@ -462,10 +463,11 @@ bool stacks_find_troubles(struct findings *f)
             continue;
         char number[24];
         text_format(number, sizeof(number), "%" PRId64, failed->number);
+        AUTO_FREE char *key = mem_printf("%s %s", s->id, number);
         findings_raise(f, &(struct trouble){
                               .kind = TROUBLE_RELEASE_FAILED,
                               .subject = s->id,
-                              .key = number,
+                              .key = key,
                               .user = findings_user(f, s->user),
                               .values = {number, failed->service ?: s->id},
                           });
