@@ -338,6 +338,36 @@ static void test_a_crash_loop_leaves_the_ended_tasks_of_earlier_versions(void **
     world_close(w);
 }
 
+static void deploy_after(struct world *w, const char *needed, int release)
+{
+    w->holds_tasks = true;
+    expect_answer(w, "PUT", "/v2/groups/s",
+                  FORMAT(w,
+                         "{'apps':[{'id':'%s','cmd':'x','upgradeStrategy':{'awaitHealth':false},"
+                         "'healthChecks':[{'protocol':'COMMAND','command':{'value':'x'}}]," SERVICE
+                         "},{'id':'web','cmd':'%d','dependencies':['%s']," SERVICE "}]}",
+                         needed, release, needed),
+                  200, "");
+    world_pass(w, 2);
+    world_task(w, FORMAT(w, "/s/%s", needed), 0)->is_sick = true;
+    w->holds_tasks = false;
+    world_pass(w, 10);
+}
+
+static void test_only_an_update_waits_for_a_started_dependency(void **state)
+{
+    struct world world, *w = &world;
+    open_world(w, 2, state);
+    deploy_after(w, "api", 1);
+    expect_release(w, "1");
+    deploy_after(w, "other", 2);
+    expect_release(w, "1");
+    world_set_health(w, world_task(w, "/s/other", 0), true);
+    world_pass(w, 20);
+    expect_release(w, "2");
+    world_close(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -353,6 +383,7 @@ int main(void)
         cmocka_unit_test(test_the_first_deploy_after_an_upgrade_restarts_nothing),
         cmocka_unit_test(test_only_an_exit_is_final_and_a_rollback_undoes_it),
         cmocka_unit_test(test_a_crash_loop_leaves_the_ended_tasks_of_earlier_versions),
+        cmocka_unit_test(test_only_an_update_waits_for_a_started_dependency),
         cmocka_unit_test(test_a_failed_successor_ends_no_old_instance),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -680,6 +680,17 @@ static bool needs_only_start(const struct app *app, enum plan_type type)
     return change->deployment->current + 1 < change->deployment->step_count;
 }
 
+// Returns whether the later steps of a deployment end no instance.
+static bool only_starts_later(const struct deployment *d)
+{
+    for (const struct step *step = &d->steps[d->current + 1]; step < d->steps + d->step_count;
+         step++)
+        for (size_t i = 0; i < step->count; i++)
+            if (step->actions[i].type == PLAN_RESTART || step->actions[i].type == PLAN_STOP)
+                return false;
+    return true;
+}
+
 bool app_is_settled(const struct app *app, enum plan_type type)
 {
     size_t wanted = app->current.spec.instances;
@@ -700,7 +711,9 @@ bool app_is_settled(const struct app *app, enum plan_type type)
     if (type == PLAN_SCALE && app->instance_count - app->scheduled_count < wanted)
         return false; // without a census, which a large app would repeat in each step
     struct census c = app_census(app);
-    if (needs_only_start(app, type))
+    if (needs_only_start(app, type) && only_starts_later(deployed(app)->change->deployment))
+        c.ready = app_count(app).running;
+    else if (needs_only_start(app, type)) // what runs is not replaced before its check's verdict
         c.ready += app_count(app).unhealthy;
     if (type == PLAN_SCALE) // it does not wait for a move
         return c.ready >= wanted && c.alive <= wanted + c.leaving && c.ending == 0;
