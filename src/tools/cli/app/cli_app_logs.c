@@ -393,6 +393,13 @@ static void add_ended(struct reader *r, const struct app_view *view, uint64_t li
     }
 }
 
+static void skip_past(struct reader *r, const struct app_task *tasks, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (!map_has(&r->sources, tasks[i].id))
+            map_put(&r->sources, tasks[i].id, NULL);
+}
+
 static int add_first(struct reader *r, const struct app_view *view, uint64_t lines,
                      struct error *err)
 {
@@ -424,9 +431,8 @@ static int add_first(struct reader *r, const struct app_view *view, uint64_t lin
         return cli_app_refuse_selection(cli, view, err);
     if (r->sources.count == 0)
         fprintf(stderr, "mesos: no instance runs; waiting for one\n");
-    for (size_t i = 0; i < view->failure_count; i++) // these are of the past
-        if (!map_has(&r->sources, view->failures[i].id))
-            map_put(&r->sources, view->failures[i].id, NULL);
+    skip_past(r, view->failures, view->failure_count);
+    skip_past(r, view->ended, view->ended_count);
     return 0;
 }
 
@@ -440,27 +446,35 @@ static void add_if_new(struct reader *r, const struct app_task *task)
                       task->node));
 }
 
-// Takes the service's new list. A task that has come and gone since the last one is a failure.
+// Takes tasks that have ended, the newest first. They may have come and gone since the last list.
+static void note_ends(struct reader *r, const struct app_task *tasks, size_t count)
+{
+    for (size_t i = count; i-- > 0;) {
+        add_if_new(r, &tasks[i]);
+        struct source *s = map_get(&r->sources, tasks[i].id);
+        if (s != NULL && s->task.message == NULL)
+            s->task.message = arena_strdup(s->arena, tasks[i].message);
+    }
+}
+
+// Takes the service's new list. It shows a deleted app no more, but the app's tasks write on during
+// their grace period. So the master is asked about a task that has vanished.
 static void update_sources(struct reader *r, const struct app_view *view)
 {
-    for (size_t i = view->failure_count; i > 0; i--)
-        add_if_new(r, &view->failures[i - 1]);
+    note_ends(r, view->failures, view->failure_count);
+    note_ends(r, view->ended, view->ended_count);
     for (size_t i = 0; i < view->task_count; i++) {
         add_if_new(r, &view->tasks[i]);
         struct source *s = map_get(&r->sources, view->tasks[i].id);
-        if (s != NULL)
-            s->is_listed = true;
-    }
-    for (size_t i = 0; i < view->failure_count; i++) {
-        struct source *s = map_get(&r->sources, view->failures[i].id);
-        if (s != NULL && s->task.message == NULL)
-            s->task.message = arena_strdup(s->arena, view->failures[i].message);
+        if (s != NULL) // a stack lists the last failure of a service that is down
+            s->is_listed = view->tasks[i].ended[0] == '\0';
     }
     MAP_FOREACH (&r->sources, entry) {
         struct source *s = entry->value;
         if (s == NULL)
             continue;
-        if (!s->is_listed && s->ended_at == 0)
+        if (!s->is_listed && s->ended_at == 0 &&
+            (s->task.message != NULL || !cli_app_task_runs(r->cli, &r->places, &s->task)))
             s->ended_at = cli_now();
         s->is_listed = false;
     }
@@ -532,33 +546,25 @@ static int follow_source(struct reader *r, struct map_entry *entry, struct error
     return 0;
 }
 
-// The service shows a deleted app no more, but its tasks write on during their grace period.
-static bool is_ending(const struct reader *r)
+static bool has_running_source(const struct reader *r)
 {
-    static const char *const lists[] = {"affectedApps", "affectedPods"};
-    struct json_tree *deployments;
-    struct error ignored; // the next round tells
-    if (cli_app_ask(r->cli, "GET", "/v2/deployments", NULL, &deployments, &ignored) != 0)
-        return true;
-    JSON_TREE_FOREACH (deployments, deployment)
-        for (size_t i = 0; i < ARRAY_COUNT(lists); i++)
-            JSON_TREE_FOREACH (json_tree_get(deployment, lists[i]), id)
-                if (text_is_equal(id->text, r->id))
-                    return true;
+    MAP_FOREACH (&r->sources, entry)
+        if (entry->value != NULL && ((const struct source *)entry->value)->ended_at == 0)
+            return true;
     return false;
 }
 
-// Sets `ret_is_gone` if the app was deleted. The known tasks are followed while the service is
-// away.
+// Sets `ret_is_gone` if the app was deleted, and its tasks have ended. The known tasks are followed
+// while the service is away.
 static int ask_service(struct reader *r, bool *ret_is_gone, struct error *err)
 {
     struct app_view view;
     int code = (r->is_stack ? cli_stack_view : cli_app_view)(r->cli, r->id, &view, err);
-    *ret_is_gone = code == CLI_ERROR_NOT_FOUND && !is_ending(r);
     if (code == CLI_ERROR_DENIED)
         return code;
-    if (code == 0)
-        update_sources(r, &view);
+    if (code == 0 || code == CLI_ERROR_NOT_FOUND)
+        update_sources(r, code == 0 ? &view : &(struct app_view){0});
+    *ret_is_gone = code == CLI_ERROR_NOT_FOUND && !has_running_source(r);
     bool is_away = code != 0 && code != CLI_ERROR_NOT_FOUND;
     if (is_away && !r->is_service_away)
         fprintf(stderr, "mesos: %s; still trying\n", cli_clean(r->cli->arena, err->text));

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "base/words.h"
 #include "cli/frame/shared/cli_app_view.h"
 #include "remote/cli_master.h"
 
@@ -173,6 +174,17 @@ int cli_app_find_place_soon(struct cli *cli, struct app_places *places, const st
     if (r == CLI_ERROR_UNREACHABLE && places->framework_id != NULL && !cli->has_leader)
         places->master_rests_until = cli_now() + MASTER_REST_S;
     return r;
+}
+
+bool cli_app_task_runs(struct cli *cli, struct app_places *places, const struct app_task *task)
+{
+    const struct json_tree *record = NULL;
+    struct error ignored;
+    cli_master_set_timeout(MASTER_TIMEOUT_MS);
+    bool is_known = places->framework_id != NULL &&
+                    ask_master(cli, places->framework_id, task, &record, &ignored) == 0;
+    cli_master_set_timeout(0);
+    return is_known && words_have("TASK_RUNNING TASK_KILLING", json_tree_text(record, "state"));
 }
 
 void cli_app_places_free(struct app_places *places)

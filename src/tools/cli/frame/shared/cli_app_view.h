@@ -98,6 +98,8 @@ int cli_app_find_place(struct cli *cli, struct app_places *places, const struct 
 // not asked for a minute.
 int cli_app_find_place_soon(struct cli *cli, struct app_places *places, const struct app_task *task,
                             struct app_place *ret_place, struct error *err);
+// Whether the master knows that the task has not ended. With an error, it does not.
+bool cli_app_task_runs(struct cli *cli, struct app_places *places, const struct app_task *task);
 void cli_app_places_free(struct app_places *places);
 
 // ---- failures (cli_app_failure.c) ----
