@@ -194,6 +194,44 @@ def test_a_stack_stops_during_a_failed_release_and_does_not_start_ahead_of_its_s
     app(lab, "delete", "shop", "--yes", "--wait")
 
 
+def test_a_follower_gets_the_last_lines_of_each_service(lab):
+    deploy(lab, """
+name: ends
+services:
+  failing: {image: plain, restart: "no", command: [sh, -c, "until test -e /go; do sleep 0.2; done; printf why; exit 1"]}
+  slow: {image: plain, command: [sh, -c, "trap 'sleep 4; printf bye; exit' TERM; echo up; sleep 1000 & wait"]}
+""")
+    path = pathlib.Path(lab.home("ann"), "followed")
+    with path.open("w") as out, lab.popen("ann", "mesos", "app", "logs", "-f", "ends", stdout=out, stderr=out) as follower:
+        try:
+            harness.wait_for(lambda: "| up" in path.read_text(), 60, "the first line")
+            lab.run("ann", "mesos", "app", "exec", "ends/failing", "sh", "-c", ": >/go")
+            harness.wait_for(lambda: re.search(r"\| why\nmesos: failing/\w+: ended: .*status 1", path.read_text()), 60, path.read_text)
+            app(lab, "delete", "ends", "--yes", "--wait")
+            assert follower.wait(60 * harness.PATIENCE) == 0
+        finally:
+            follower.terminate()
+    assert re.search(r"\| bye\nmesos: slow/\w+: ended.*\nmesos: /ann/ends was deleted\n$", path.read_text()), path.read_text()
+
+
+def test_f_names_compose_files_and_does_not_force(lab):
+    def run(*words):
+        return lab.run("ann", "mesos", "app", "deploy", *words, timeout=200)
+
+    home = pathlib.Path(lab.home("ann"))
+    (home / "a.yaml").write_text("name: two\nservices: {db: {image: plain, init: true, command: [sleep, '1000'], volumes: ['./one:/data']}}")
+    (home / "b.yaml").write_text("services: {db: {volumes: ['./other:/data']}}")
+    assert run("-f", "a.yaml", "--wait").returncode == 0
+    assert "add --force" in run("-f", "a.yaml", "-f", "b.yaml").stderr
+    assert run("-f", "a.yaml", "-f", "b.yaml", "-f", "--dry-run").returncode == 0
+    (home / "web.json").write_text(json.dumps({"id": "/ann/held", "cmd": "sleep 1000", "cpus": 1000}))
+    assert (run("web.json").returncode, run("web.json", "db").returncode) == (0, USAGE)
+    (home / "web.json").write_text(json.dumps({"id": "/ann/held", "cmd": "sleep 1000", "cpus": 0.1}))
+    assert run("web.json").returncode != 0 == run("-f", "web.json", "--wait").returncode
+    for name in "two", "/ann/held":
+        app(lab, "delete", name, "--yes", "--wait")
+
+
 def test_times_outlast_a_rotation_and_leave_the_log_as_it_is(lab):
     count = 6000  # each gets a record, so an index is full three times
     script = f"import time\nfor n in range({count}): print(n, flush=True); time.sleep(0.001)\ntime.sleep(1000)"

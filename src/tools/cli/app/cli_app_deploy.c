@@ -293,11 +293,7 @@ static int deploy_definitions(struct cli *cli, uint64_t patience, struct error *
 int cli_app_deploy(struct cli *cli, struct error *err)
 {
     static const struct cli_flag compose_flags[] = {CLI_COMPOSE_FLAGS};
-    static char here[] = ".", *default_words[] = {here, NULL};
-    if (cli->word_count == 0) {
-        cli->words = default_words;
-        cli->word_count = 1;
-    }
+    bool has_f = cli_compose_find_file(cli);
     const char *path = cli->words[0], *text = NULL;
     struct stat file;
     uint64_t patience;
@@ -309,6 +305,12 @@ int cli_app_deploy(struct cli *cli, struct error *err)
         return r;
     if (is_directory || compose_recognizes(path, text))
         return cli_stack_deploy(cli, text, err);
+    if (cli->word_count > 1 || cli->many_count > 1)
+        return error_set(
+            err, CLI_ERROR_USAGE,
+            "Only a Compose file takes services or further files, and %s has no `services`", path);
+    if (has_f)
+        cli_imply_flag(cli, "force");
     if (cli_has_flag(cli, "rollback-on-failure"))
         return error_set(err, CLI_ERROR_USAGE,
                          "--rollback-on-failure is for Compose files. For an app, set "

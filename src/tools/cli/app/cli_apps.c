@@ -675,28 +675,31 @@ const struct cli_command cli_app_commands[] = {
      .summary = "Check a Compose file, without a cluster.",
      .help = "FILE is a Compose file, its directory, or a dash for standard input. The command "
              "names each key that is refused or has no effect. With -o json, it prints the files "
-             "as one model, like `docker compose config`.",
-     .words = {ONE("FILE", CLI_FILE)},
+             "as one model, like `docker compose config`. SERVICE and -f work as in `mesos app "
+             "deploy`.",
+     .words = {OPTIONAL("FILE", CLI_FILE), MANY("SERVICE", CLI_TEXT, true)},
      .flags = {CLI_COMPOSE_FLAGS,
                {0, "apps", NULL, "Print the apps that the file becomes, as JSON.", NULL, 0}},
      .examples = {{"app check compose.yaml", "see what must change before a deployment"},
                   {"app check . -o json", "see the merged files, with their variables"}},
      .has_output = true,
      .needs_no_master = true,
+     .takes_files = true,
      .run = cli_compose_run_check},
     {.name = "app deploy",
      .summary = "Create or update apps from a file.",
      .help =
          "FILE contains JSON or YAML: an app, a pod, a list of apps, or a group with its apps. "
          "It may also be a Compose file, or its directory, which becomes a stack. The default is "
-         "the current directory. Give a "
+         "the current directory. With SERVICE, only those services and their dependencies change. "
+         "As in Docker, `-f a.yaml -f b.yaml` merges Compose files, and does not force. Give a "
          "dash to read standard input. Omitted fields get their defaults. A group replaces the "
          "one that exists: apps that the file lacks are deleted. If they have persistent volumes, "
          "or if the file is YAML, the command asks first. It also asks about an unknown field, and "
          "a volume that keeps no data. With --wait, it prints the last lines of "
          "instances that fail. It fails if an instance of a new app has failed three times, and "
          "still fails after a minute.",
-     .words = {OPTIONAL("FILE", CLI_FILE)},
+     .words = {OPTIONAL("FILE", CLI_FILE), MANY("SERVICE", CLI_TEXT, true)},
      .flags = {AT_SERVICE,
                CLI_PROJECT_FLAG,
                FORCE,
@@ -727,6 +730,7 @@ const struct cli_command cli_app_commands[] = {
                    "change labels, for example, without a restart"}},
      .has_output = true,
      .has_ids = true,
+     .takes_files = true,
      .run = cli_app_deploy},
     {.name = "app continue",
      .summary = "Continue a deployment that has paused after a step.",

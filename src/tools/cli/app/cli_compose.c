@@ -24,6 +24,19 @@ static const char *const *collect_flag(struct cli *cli, const char *name)
     return count > 0 ? values : NULL;
 }
 
+bool cli_compose_find_file(struct cli *cli)
+{
+    const char *const *files = collect_flag(cli, "file");
+    for (size_t i = 0; files != NULL && i < cli->many_count; i++)
+        if (strcmp(cli->many_flags[i], "file") == 0 && cli->many[i] != files[0])
+            cli->many_flags[i] = "override";
+    if (files != NULL || cli->word_count == 0) {
+        memmove(cli->words + 1, cli->words, cli->word_count++ * sizeof(*cli->words));
+        cli->words[0] = arena_strdup(cli->arena, files != NULL ? files[0] : ".");
+    }
+    return files != NULL;
+}
+
 static int read_stack(struct cli *cli, const char *text, struct compose_stack **ret_stack,
                       struct error *err)
 {
@@ -38,6 +51,7 @@ static int read_stack(struct cli *cli, const char *text, struct compose_stack **
         .overrides = collect_flag(cli, "override"),
         .env_files = collect_flag(cli, "env-file"),
         .profiles = collect_flag(cli, "profile"),
+        .services = (const char *const *)cli->words + 1,
         .name = cli_flag_value(cli, "stack"),
         .environment = environ,
     };
@@ -111,6 +125,7 @@ int cli_compose_run_check(struct cli *cli, struct error *err)
     AUTO_FREE char *text = NULL;
     AUTO_BUF struct buf out = BUF_INIT;
     struct compose_stack *stack = NULL;
+    cli_compose_find_file(cli);
     if (strcmp(cli->words[0], "-") == 0 &&
         text_file_read_whole("/dev/stdin", DOCUMENT_YAML_SIZE_MAX, &text, err) < 0)
         return cli_wrap(err, CLI_ERROR_USAGE, "Cannot read standard input");

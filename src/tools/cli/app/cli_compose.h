@@ -19,6 +19,10 @@
      CLI_TEXTS}
 // clang-format on
 
+// Makes the first word the file: that of the first -f, or else the current directory if there is no
+// word. The other words name services, and a further -f is an --override. Returns whether -f is
+// given.
+bool cli_compose_find_file(struct cli *cli);
 // Reads the Compose file or directory of the command's first word, and prints all findings. `text`
 // is the file's, or NULL. Fails with CLI_ERROR_USAGE unless the stack is accepted.
 int cli_compose_read(struct cli *cli, const char *text, struct compose_stack **ret_stack,

@@ -62,6 +62,7 @@ struct cli_command {
     bool has_output;  // accepts -o
     bool has_ids;     // accepts -q
     bool passes_rest; // words after the first go unparsed to another program
+    bool takes_files; // `-f FILE` is no --force, but a value of the repeatable "file", as in Docker
     bool needs_no_master;
     bool runs_program; // its exit status is that program's, so an error gives CLI_NOT_RUN
     bool edits_config; // it takes --master, and its help lists the keys
@@ -96,6 +97,7 @@ bool cli_command_follows_setting(const struct cli_command *command); // that is,
 const char *cli_flag_value(const struct cli *cli, const char *name);
 const char *cli_flag_if_taken(const struct cli *cli, const char *name); // the command may lack it
 bool cli_has_flag(const struct cli *cli, const char *name);
+void cli_imply_flag(struct cli *cli, const char *name); // which takes no value
 
 int cli_main(const struct cli_group *groups, int argc, char **argv);
 // Parses the command line into `cli`, or returns CLI_ERROR_USAGE. Sets `ret_help` if the help is to

@@ -71,6 +71,12 @@ bool cli_has_flag(const struct cli *cli, const char *name)
     return cli_flag_value(cli, name) != NULL;
 }
 
+void cli_imply_flag(struct cli *cli, const char *name)
+{
+    if (!cli_has_flag(cli, name))
+        cli->flags[flag_index(cli->command, name)] = "";
+}
+
 // The parser's state.
 struct parse {
     struct cli *cli;
@@ -232,6 +238,13 @@ static int take_long(struct parse *p, char *word)
 // -f, -fi, -n5, -n 5
 static int take_short(struct parse *p, char *word)
 {
+    struct cli *cli = p->cli;
+    bool has_file = *p->at != NULL && ((*p->at)[0] != '-' || (*p->at)[1] == '\0');
+    if (cli->command != NULL && cli->command->takes_files && strcmp(word, "-f") == 0 && has_file) {
+        cli->many_flags[cli->many_count] = "file";
+        cli->many[cli->many_count++] = *p->at++;
+        return 0;
+    }
     for (char *at = word + 1; *at != '\0'; at++) {
         const struct cli_flag *flag = find_flag(p, NULL, 0, *at);
         if (flag == NULL)
