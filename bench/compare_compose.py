@@ -23,6 +23,7 @@ sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent / "tests" / "
 
 import harness  # noqa: E402
 import leftovers  # noqa: E402
+from lib.compose_models import compare, simplify  # noqa: E402
 from secure import Secure  # noqa: E402
 
 NAMES = r"(docker-)?compose\.ya?ml"
@@ -52,27 +53,6 @@ def ask_docker(oracle: str, path: pathlib.Path) -> Any:
         if done.returncode == 0:
             return json.loads(done.stdout.replace("$$", "$"))
     return None
-
-
-def simplify(value: Any, key: str = "") -> Any:
-    """Drops extensions, and the empty values that Docker prints or omits without a meaning."""
-    if isinstance(value, list):
-        return sorted(value) if key == "extra_hosts" else [simplify(item) for item in value]
-    if not isinstance(value, dict) or key == "environment":
-        return value
-    members = {name: simplify(inner, name) for name, inner in value.items() if not name.startswith("x-") and name != "env_file"}
-    if key in ("networks", "labels"):
-        return {name: inner or None for name, inner in members.items()}
-    return {name: inner for name, inner in members.items()
-            if inner or (inner is not None and name in ("command", "entrypoint", "replicas", "scale", "create_host_path"))}
-
-
-def compare(ours: Any, theirs: Any, path: str = "") -> Iterator[str]:
-    if isinstance(ours, dict) and isinstance(theirs, dict):
-        for key in sorted({*ours, *theirs}):
-            yield from compare(ours.get(key, ...), theirs.get(key, ...), f"{path}/{key}")
-    elif ours != theirs:
-        yield f"{path}: {ours!r:.300}, but Docker has {theirs!r:.300}"
 
 
 def needs_privileges(service: dict[str, Any]) -> bool:

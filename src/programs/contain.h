@@ -62,6 +62,7 @@ struct contain_mount {
     bool is_read_only;
     bool is_shared;       // mounts made inside it also appear at `source` on the host
     bool is_filled;       // ORDER_MOUNT_FILLED
+    bool is_uncopied;     // ORDER_MOUNT_UNCOPIED
     bool is_of_owner;     // ORDER_MOUNT_OF_OWNER
     mode_t mode;          // ORDER_SECRET_MODE, or 0
     const char *sub_path; // ORDER_MOUNT_SUB_PATH, or NULL

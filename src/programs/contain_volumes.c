@@ -264,7 +264,7 @@ void contain_show_volumes(void)
         bool is_directory = S_ISDIR(volume->shown.st_mode);
         if (volume->is_early)
             continue;
-        if (volume->mount.is_filled && !volume->mount.is_read_only)
+        if (volume->mount.is_filled && !volume->mount.is_uncopied && !volume->mount.is_read_only)
             contain_fill_volume(root, volume->path, volume->tree);
         if (contain_oci.is_on && has_volumes)
             attach(volume, contain_oci_place(root, volume->path, is_directory));

@@ -320,6 +320,7 @@ static bool take_mount_record(struct plan *plan, const struct order_record *reco
         plan->mount.is_read_only = (number_of(record, 0) & ORDER_MOUNT_READ_ONLY) != 0;
         plan->mount.is_shared = (number_of(record, 0) & ORDER_MOUNT_SHARED) != 0;
         plan->mount.is_filled = (number_of(record, 0) & ORDER_MOUNT_FILLED) != 0;
+        plan->mount.is_uncopied = (number_of(record, 0) & ORDER_MOUNT_UNCOPIED) != 0;
         add_volume(&plan->mount, number_of(record, 0));
         plan->mount.sub_path = NULL;
         return true;

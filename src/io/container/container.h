@@ -73,11 +73,12 @@ struct container_mount {
     const char *sub_path; // the only directory of a named volume that is shown; or NULL
     mode_t kind;          // the file type of a host path, such as S_IFDIR; 0: not checked yet
     bool is_read_only;
-    bool is_shared;  // mounts made inside it also appear on the host
-    bool is_link;    // a symbolic link instead of a mount
-    bool is_granted; // an ACL lets the container's user write to this directory of its parent
-    bool is_of_oci;  // a host's path that a task of the runtime `oci` has named
-    bool is_view;    // the agent's open directory, in place of the closed parent of volumes
+    bool is_shared;   // mounts made inside it also appear on the host
+    bool is_link;     // a symbolic link instead of a mount
+    bool is_granted;  // an ACL lets the container's user write to this directory of its parent
+    bool is_uncopied; // a named volume that the image does not fill
+    bool is_of_oci;   // a host's path that a task of the runtime `oci` has named
+    bool is_view;     // the agent's open directory, in place of the closed parent of volumes
 };
 
 // An image that a container uses, as its root or as a volume.

@@ -176,6 +176,7 @@ enum order_mount_option {
     ORDER_MOUNT_FILLED = 8,    // with ORDER_OCI: it is the container's, and filled from the image
     ORDER_MOUNT_OF_OWNER = 16, // with ORDER_OCI: the source is opened with the owner's rights
     ORDER_MOUNT_OPTIONAL = 32, // with that: it is left out if she cannot open it
+    ORDER_MOUNT_UNCOPIED = 64, // with ORDER_MOUNT_FILLED: it is the container's, but stays empty
 };
 
 enum order_uri_option {

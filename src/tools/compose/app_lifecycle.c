@@ -317,8 +317,9 @@ void compose_add_lifecycle(const struct translation *t)
     if (compose_find(deploy, "restart_policy.delay") != NULL)
         compose_set_integer(c, t->app, "backoffSeconds",
                             find_seconds(deploy, "restart_policy.delay", 0));
-    c->stack->rolls_back |= strcmp(json_tree_text(update, "failure_action"), "rollback") == 0;
     const struct json_tree *cron = compose_find(t->service, "x-cron");
+    if (cron == NULL && strcmp(json_tree_text(update, "failure_action"), "rollback") == 0)
+        c->stack->rolls_back = true;
     if (cron != NULL && is_once)
         MISTAKE(c, cron, "a one-time step cannot have 'x-cron'. Make two services of it");
     if (!is_once && cron == NULL) {
@@ -335,7 +336,10 @@ void compose_add_lifecycle(const struct translation *t)
         compose_set_integer(c, compose_member(c, t->app, "runOnce", JSON_TREE_OBJECT), "retries",
                             find_step_retries(t, restart));
     disable_image_check(t); // a step often has the image of a server
-    if (json_tree_has(check, "test"))
+    JSON_TREE_FOREACH (update, one)
+        if (is_once && words_have("order monitor", one->key))
+            WARN(c, one, "'%s' has no effect: a one-time step replaces nothing", one->key);
+    if (check->count > json_tree_has(check, "disable"))
         WARN(c, check, "'healthcheck' has no effect: a %s counts by its exit status",
              is_once ? "one-time step" : "scheduled service");
 }

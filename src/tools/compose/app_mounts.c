@@ -52,6 +52,8 @@ static void use_volume(const struct translation *t, const struct json_tree *moun
     compose_set_text(c, volume, "volume", name);
     compose_set_megabytes(c, volume, "size", compose_find(declared, "x-size"));
     compose_set_copy(c, volume, "subPath", compose_find(mount, "volume.subpath"));
+    if (json_tree_is_true(json_tree_get(mount, "volume"), "nocopy"))
+        compose_set_true(c, volume, "noCopy");
 }
 
 // ---- bind mounts ----
@@ -377,6 +379,10 @@ static void add_mount(const struct translation *t, const struct json_tree *mount
         use_bind(t, mount, volume);
     else if (strcmp(type, "tmpfs") == 0)
         use_tmpfs(t->c, json_tree_get(mount, "tmpfs"), volume);
+    JSON_TREE_FOREACH (mount, one)
+        if (words_have("volume bind tmpfs", one->key) && strcmp(one->key, type) != 0 &&
+            one->count > 0)
+            WARN(t->c, one, "'%s' has no effect on a mount of the type %s", one->key, type);
     if (json_tree_has(volume, "directory") || json_tree_has(volume, "hostPath"))
         warn_of_volumes_below(t, mount);
     keep_volume(t, volume);

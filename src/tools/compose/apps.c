@@ -125,6 +125,9 @@ static void add_environment(const struct translation *t)
     JSON_TREE_FOREACH (json_tree_get(t->service, "environment"), one)
         if (one->text != NULL)
             compose_set_copy(c, env, one->key, one);
+        else
+            json_tree_add(compose_member(c, t->container, "unsetEnv", JSON_TREE_ARRAY),
+                          compose_new(c, one, JSON_TREE_TEXT, one->key));
     JSON_TREE_FOREACH (json_tree_get(t->service, "x-secrets"), one) {
         struct json_tree *reference = compose_new(c, one, JSON_TREE_OBJECT, NULL);
         const char *name = one->text != NULL ? one->text : one->key;
@@ -193,6 +196,9 @@ static void add_memory(const struct translation *t)
         compose_set_true(c, t->app, "autoMem");
     else if (amount_of(limit) < 6 * MIB)
         REFUSE(c, limit, "a memory limit must be at least 6m. Give it a unit, as in 512m");
+    else if (reserved != NULL && amount_of(reserved) != amount_of(limit))
+        WARN(c, reserved, "'%s' has no effect beside a limit: the service reserves its whole limit",
+             reserved->key);
     if (!json_tree_has(t->service, "shm_size"))
         return;
     struct json_tree *info = compose_member(c, t->container, "linuxInfo", JSON_TREE_OBJECT);
@@ -206,6 +212,12 @@ static void add_gpus(const struct translation *t, const struct json_tree *reques
         return;
     JSON_TREE_FOREACH (requests, one) {
         int64_t count = json_tree_integer(one, "count");
+        JSON_TREE_FOREACH (json_tree_get(one, "capabilities"), name)
+            if (!words_have("gpu nvidia all compat32 compute display graphics utility video",
+                            name->text))
+                REFUSE(t->c, name,
+                       "the capability '%s' is not supported. Only GPUs can be reserved",
+                       name->text);
         if (count > 0 && count <= INT32_MAX)
             compose_set(t->app, "gpus",
                         new_integer(t->c, one, json_tree_integer(t->app, "gpus") + count));

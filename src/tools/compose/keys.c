@@ -207,7 +207,7 @@ static const struct compose_key tmpfs_keys[] = {
 
 static const struct compose_key volume_use_keys[] = {
     {"labels", PAIRS, .hint = NO_LABELS},
-    {"nocopy", .form = FORM_BOOL, .refusal = "The image fills a new volume. Remove it"},
+    {"nocopy", .form = FORM_BOOL},
     {"subpath", STRING},
     {0},
 };

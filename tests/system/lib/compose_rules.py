@@ -23,6 +23,7 @@ test ! -e "/journal/$NAME.sick" -a ! -e /dev/shm/sick || { echo "$NAME" >>/journ
 """
 IMAGES = {
     "box": {},
+    "versioned": {"Env": ["PATH=/bin", "V=0"]},
     "data": {"Volumes": {"/data": {}}},
     "checked": {"Healthcheck": {"Test": ["CMD", "/check"], "Interval": 10**9, "Retries": 2}},
 }
@@ -163,6 +164,20 @@ def a_started_dependency_need_not_be_healthy(stack):
     return stack.count_running()
 
 
+@case(db=HEALTH.replace("}", ", start_period: 1h}"), web="depends_on: [db]")
+def a_started_dependency_may_still_be_starting(stack):
+    stack.order("db.sick")
+    stack.start_up()
+    stack.await_events(2)
+    return stack.find_health("db")
+
+
+@case(db=HEALTH, web="depends_on: [db]")
+def an_unhealthy_started_dependency_fails_the_wait(stack):
+    stack.order("db.sick")
+    return stack.up(waits=True)
+
+
 @case(db="", web="depends_on: [db]", proxy=HEALTH)
 def an_unhealthy_stranger_holds_nobody(stack):
     stack.order("proxy.sick")
@@ -218,6 +233,23 @@ def a_profile_is_off(stack):
 def an_inactive_service_stays(stack):
     stack.up(COMPOSE_PROFILES="tools")
     return [sorted(stack.take_events()), stack.up(V=2), stack.take_events(), stack.count_running()]
+
+
+@case(db=VERSIONED, web="depends_on: [db], " + VERSIONED, proxy="depends_on: [web], " + VERSIONED)
+def only_named_services_change(stack):
+    stack.up("web")
+    seen = [sorted(stack.take_events())]
+    stack.up()
+    stack.take_events()
+    stack.up("db", V=2)
+    return [*seen, stack.take_events(), stack.count_running()]
+
+
+# ---- variables ----
+
+@case(a="image: versioned, environment: {V: }", b="image: versioned")
+def a_variable_without_a_value_is_unset(stack):
+    return [stack.up(), sorted(stack.take_events()), stack.exec("a", "echo ${V-unset}")]
 
 
 # ---- health checks ----
@@ -287,6 +319,11 @@ add("an-anonymous-volume", keep_data, a="volumes: [/data], " + KEEPER)
 add("a-tmpfs", keep_data, a="image: data, tmpfs: /data, " + KEEPER)
 add("an-images-volume", keep_data, a="image: data, " + KEEPER)
 add("a-missing-directory", keep_data, a="volumes: ['./new:/data'], " + KEEPER)
+
+
+@case("volumes: {empty: {}, filled: {}}", a="volumes: ['empty:/data:nocopy']", b="volumes: ['filled:/data']")
+def nocopy(stack):
+    return [stack.up(), stack.exec("a", ": >/data/own; ls /data"), stack.exec("b", "ls /data")]
 
 
 @case(a="image: data")

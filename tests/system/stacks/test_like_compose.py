@@ -124,9 +124,9 @@ class Stack:
     def find_health(self, service):
         return " ".join(sorted({health for name, state, health in self.list_states() if (name, state) == (service, "running")}))
 
-    def up(self, waits=False, **variables):
+    def up(self, *named, waits=False, **variables):
         """`waits` asks Docker for `--wait`, which fails at any exit."""
-        done = self.deploy(waits, {name: str(value) for name, value in variables.items()})
+        done = self.deploy(named, waits, {name: str(value) for name, value in variables.items()})
         print(self.name, done.stderr)
         self.await_rest()
         return "up" if done.returncode == 0 else "failed"
@@ -152,8 +152,8 @@ class InDocker(Stack):
         assert done.returncode == 0 or not check, done.stderr
         return done
 
-    def deploy(self, waits, variables):
-        return self.compose("up", "--wait" if waits else "--detach", variables=variables, check=False)
+    def deploy(self, named, waits, variables):
+        return self.compose("up", "--wait" if waits else "--detach", *named, variables=variables, check=False)
 
     def start_up(self):
         self.compose("up", "--detach")
@@ -181,8 +181,8 @@ class InMeseta(Stack):
         super().__init__(name, lab.home("ann"))
         self.lab = lab
 
-    def deploy(self, _waits, variables):
-        return self.lab.run("ann", "mesos", "app", "deploy", self.name, "--wait", "--yes", "--watch=10", environment=variables,
+    def deploy(self, named, _waits, variables):
+        return self.lab.run("ann", "mesos", "app", "deploy", self.name, *named, "--wait", "--yes", "--watch=10", environment=variables,
                             timeout=PATIENCE_S)
 
     def start_up(self):
@@ -221,7 +221,7 @@ def save_images(folder):
         ("bin/mkdir", (tarfile.SYMTYPE, "busybox")), ("data", None), ("data/seed", "seed\n"),
         ("serve", {"text": compose_rules.SERVE, "mode": 0o755}), ("check", {"text": compose_rules.CHECK, "mode": 0o755})])]
     for name, configuration in compose_rules.IMAGES.items():
-        registry.save(folder, name, layers, [name + ":latest"], Cmd=["/serve"], Env=["PATH=/bin"], **configuration)
+        registry.save(folder, name, layers, [name + ":latest"], **{"Cmd": ["/serve"], "Env": ["PATH=/bin"], **configuration})
     return folder
 
 

@@ -125,6 +125,7 @@ static void test_variables(void **state)
              "  environment: #note\n   A:\n   UNSET:\n   V: 1.10\n   W: '010'\n   X: no\n");
     expect(app("web"), "args", "['shell\\t$A','$A\\n2','shell','','y','$A','','$1']");
     expect(app("web"), "env", "{'A':'shell','F':'a#b','G':'a#b','V':'1.1','W':'010','X':'no'}");
+    expect(app("web"), "container.unsetEnv", "['UNSET']");
     expect_finding("W compose.yaml:4 the variable NONE");
     expect_finding("W compose.yaml:9 the value is read as a number");
     // With a colon, an empty variable counts as unset.

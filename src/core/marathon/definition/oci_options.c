@@ -44,6 +44,7 @@ static void drop_of_container(struct problems *p, Marathon__Container *c)
         {"capDrop", c->n_cap_drop > 0},
         {"capAdd", c->n_cap_add > 0},
         {"openFiles", c->has_open_files},
+        {"unsetEnv", c->n_unset_env > 0},
     };
     const struct place *at = PLACE(NULL, "container");
     for (size_t i = 0; i < ARRAY_COUNT(fields); i++)
@@ -53,6 +54,7 @@ static void drop_of_container(struct problems *p, Marathon__Container *c)
     c->has_read_only = c->read_only = c->has_init = c->init = c->has_open_files = false;
     WIRE_CLEAR(c, cap_drop);
     WIRE_CLEAR(c, cap_add);
+    WIRE_CLEAR(c, unset_env);
 }
 
 void oci_options_drop(struct problems *p, Marathon__App *app)
@@ -100,6 +102,8 @@ static void check_volume(struct problems *p, const Marathon__Volume *volume, boo
         (volume->volume == NULL || !bundle_path_is_plain(volume->sub_path)))
         problem_add_member(p, at, "subPath",
                            "must be a relative path in a named 'volume', such as data/logs");
+    if (volume->no_copy && (!is_oci || volume->volume == NULL))
+        problem_add_member(p, at, "noCopy", "is for a named 'volume', and " NEEDS_OCI);
     if (volume->n_beside > (volume->volume != NULL ? BESIDE_COUNT_MAX : 0))
         problem_add_member(p, at, "beside", "is for a named 'volume', and takes at most %d names",
                            BESIDE_COUNT_MAX);
@@ -189,6 +193,7 @@ void oci_options_add(Mesos__V1__ContainerInfo *info, const Marathon__Container *
     oci->has_read_only = oci->read_only = container->read_only;
     oci->has_init = oci->init = container->init;
     oci->stop_signal = doc_filled(container->stop_signal);
+    WIRE_SHARE(oci, unset_variables, container, unset_env);
     WIRE_FOREACH (container, cap_drop, name)
         oci->dropped_capabilities |= find_capabilities(name);
     WIRE_FOREACH (container, cap_add, name)

@@ -322,6 +322,8 @@ static Mesos__V1__Volume *make_volume(const Marathon__App *app, const Marathon__
                                                 mesos__v1__volume__source__named_volume);
         volume->source->named_volume->persistence_id = one->volume;
         volume->source->named_volume->sub_path = one->sub_path;
+        if (one->no_copy)
+            WIRE_SET(volume->source->named_volume, no_copy, true);
     } else if (one->external != NULL) {
         volume->source = make_external(one->external, arena);
     } else {

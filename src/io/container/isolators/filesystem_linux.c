@@ -195,8 +195,10 @@ static int read_named_volume(struct container *container, const Mesos__V1__Volum
             continue;
         int code = add_volume(container, volume, CONTAINER_MOUNT_HOST, spec->named[i].source, err);
         if (code == 0) { // container_volumes.c checks the directory
-            container->mounts[container->mount_count - 1].kind = S_IFDIR;
-            container->mounts[container->mount_count - 1].sub_path = sub_path;
+            struct container_mount *mount = &container->mounts[container->mount_count - 1];
+            mount->kind = S_IFDIR;
+            mount->sub_path = sub_path;
+            mount->is_uncopied = volume->source->named_volume->no_copy;
         }
         return code;
     }
@@ -474,6 +476,7 @@ static int enter(struct container *container, struct buf *order, struct error *e
                             (mount->is_shared ? ORDER_MOUNT_SHARED : 0) |
                             (mount->is_link ? ORDER_MOUNT_LINKED : 0) |
                             (places_is_of_owner(container, mount) ? ORDER_MOUNT_OF_OWNER : 0) |
+                            (mount->is_uncopied ? ORDER_MOUNT_UNCOPIED : 0) |
                             (is_filled(container, mount) ? ORDER_MOUNT_FILLED : 0));
         if (mount->is_granted && container->user != NULL)
             order_put_number(order, ORDER_MOUNT_WRITER, container->user->uid);

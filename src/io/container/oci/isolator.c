@@ -163,6 +163,18 @@ static bool is_of_host(const char *variable)
     return false;
 }
 
+// Whether the program gets this entry of the image's ENV.
+static bool is_inherited(const struct container *container, const char *entry)
+{
+    const Mesos__V1__OciInfo *oci = container_oci_of(container->spec->info);
+    for (size_t i = 0; oci != NULL && i < oci->n_unset_variables; i++) {
+        const char *name = oci->unset_variables[i];
+        if (text_starts_with(entry, name) && entry[strlen(name)] == '=')
+            return false;
+    }
+    return strchr(entry, '=') != NULL;
+}
+
 static const char *find_value(const struct container *container, const char *name)
 {
     const struct container_spec *spec = container->spec;
@@ -171,7 +183,7 @@ static const char *find_value(const struct container *container, const char *nam
     if (command_find_variable(spec->command, start) != NULL)
         return variables_get(spec->environment, name);
     for (size_t i = 0; i < runtime->n_env; i++)
-        if (text_starts_with(runtime->env[i], start))
+        if (text_starts_with(runtime->env[i], start) && is_inherited(container, runtime->env[i]))
             value = runtime->env[i] + strlen(start);
     return value;
 }
@@ -219,7 +231,7 @@ void oci_put_variables(struct container *container, struct buf *order)
     if (!spec->is_session) {
         const Meseta__ImageRuntime *runtime = container->image->runtime;
         for (size_t i = 0; i < runtime->n_env; i++)
-            if (strchr(runtime->env[i], '=') != NULL)
+            if (is_inherited(container, runtime->env[i]))
                 order_put_text(order, ORDER_OCI_VARIABLE, runtime->env[i]);
     }
     for (char **at = spec->environment; at != NULL && *at != NULL; at++)
