@@ -12,11 +12,24 @@ static bool can_merge(const struct json_tree *old, const struct json_tree *value
            document_node_of(value)->tag == DOCUMENT_UNTAGGED;
 }
 
+// Requests for GPUs have no identity, and would add up.
+static bool is_repeat(const struct compose_key *key, const struct json_tree *list,
+                      const struct json_tree *item)
+{
+    if (key->keys != NULL && key->identity == NULL)
+        JSON_TREE_FOREACH (list, one)
+            if (json_tree_is_equal(one, item))
+                return true;
+    return false;
+}
+
 static void merge_entries(const struct compose_key *key, struct json_tree *base,
                           struct json_tree *over)
 {
     for (struct json_tree *entry; (entry = compose_shift(over)) != NULL;) {
         struct json_tree *old = key->shape == SHAPE_MAP ? json_tree_find(base, entry->key) : NULL;
+        if (key->shape == SHAPE_LIST && is_repeat(key, base, entry))
+            continue;
         if (key->shape == SHAPE_LIST)
             json_tree_add(base, entry);
         else if (key->keys != NULL && can_merge(old, entry))

@@ -79,7 +79,7 @@ REFUSED = {
     "cgroup": "host", "cgroup_parent": "parent", "cpu_count": 2, "cpu_percent": 50, "cpu_period": 1000, "cpu_quota": 1000,
     "cpu_rt_period": 1000, "cpu_rt_runtime": 500, "cpuset": "0-1", "credential_spec": {"file": "spec.json"},
     "deploy": {"mode": "replicated-job", "resources": {"reservations": {
-        "generic_resources": Whole([{"discrete_resource_spec": {"kind": "fpga", "value": 1}}]),
+        "generic_resources": Whole([{"discrete_resource_spec": {"kind": "fpga"}}]),
         "devices": [{"capabilities!": ["gpu"], "device_ids": ["0"], "options": {"a": "b"}, "driver!": "amd"}]}}},
     "device_cgroup_rules": ["c 1:3 mr"], "devices": ["/dev/a", "/dev/b:/dev/c:r"], "dns": ("10.0.0.1", ["10.0.0.2"]), "dns_opt": ["ndots:2"],
     "dns_search": ("example.org", ["example.com"]), "domainname": "example.org", "external_links": ["other:alias"],

@@ -47,8 +47,10 @@ def test_the_grammar_has_each_key():
 
 # ---- the model ----
 
-# Docker's model has more or less of these, which are hints or refused. It cannot merge extensions, and denies replicas a shared name.
-UNLIKE = re.compile("blkio_config|models|pre_start|provider|pull_refresh_after|x-.*|container_name")
+# Docker spells or completes these hints and refused keys in its own way, and cannot merge extensions.
+UNLIKE = re.compile("blkio_config|cpu_rt_.*|label_file|models|pre_start|provider|pull_refresh_after|x-.*")
+# Docker copies `scale` to `replicas`, and drops an optional dependency that is not selected.
+HARMLESS = re.compile(r"/services/web/(deploy/replicas: Ellipsis,|depends_on(/tool: .*|: \{'tool': \{[^}]*}}), but Docker has Ellipsis)")
 
 
 def generate_command(rng):
@@ -76,10 +78,12 @@ def test_the_model_is_dockers(folder):
         ours, theirs = check(folder, files, *flags, "-o", "json", *named), run(folder, {}, COMPOSE, *flags, "config", "--format=json", *named)
         models = json.loads(ours.stdout or "null"), json.loads(theirs.stdout.replace("$$", "$") or "null")
         valid += None not in models
+        if ours.stdout and "can't set" in theirs.stderr:
+            continue  # Docker denies replicas a name, and takes a missing amount in `deploy` for a contradiction
         if (models[0] is None) != (models[1] is None):
             differences.append(f"seed {seed}: only one has a model: {theirs.stderr if ours.stdout else re.findall('Error.*', ours.stderr)}")
         else:
-            differences += [f"seed {seed}: {one}" for one in compare(*map(simplify, models))]
+            differences += [f"seed {seed}: {one}" for one in compare(*map(simplify, models)) if not HARMLESS.match(one)]
     assert not differences, "\n".join(differences)
     assert valid > len(SEEDS) / 2
 

@@ -249,6 +249,14 @@ static void test_named_services_get_the_apps_of_a_whole_deploy(void **state)
                         "M compose.yaml:1 there is no service 'wbe', which the command names\n");
 }
 
+static void test_a_repeated_request_adds_no_gpus(void **state)
+{
+    (void)state;
+    put("compose.override.yaml", WEB "  gpus: [{count: 2}]\n");
+    load(WEB "  gpus: [{count: 2}]\n");
+    expect(app("web"), "gpus", "2");
+}
+
 static void test_a_name_ends_with_no_space(void **state)
 {
     (void)state;
@@ -619,6 +627,7 @@ int main(void)
         TEST(test_extends_and_profiles),
         TEST(test_the_empty_profile_is_on_without_others),
         TEST(test_named_services_get_the_apps_of_a_whole_deploy),
+        TEST(test_a_repeated_request_adds_no_gpus),
         TEST(test_a_name_ends_with_no_space),
         TEST(test_include),
         TEST(test_values_are_dockers),
