@@ -138,14 +138,16 @@ def is_excused(model, path):
 
 
 def find_ignored(folder, model, paths):
-    """Returns the values below `paths` that no finding names, and without which the apps and findings are the same."""
+    """Returns the values below `paths` that no finding names, and without which the apps and findings are the same; None for a refused model."""
     def translate(one):
         done = check(folder, {"compose.yaml": one}, "--apps")
         return done.stdout, sorted(re.sub(r":\d+:", "", done.stderr).splitlines())
     whole = translate(model)
-    named = set(re.findall(r"'([\w-]+)[^']*' (?:has no effect|have no effect|is not supported)", "\n".join(whole[1])))
-    return [(".".join(map(str, path)), model["services"]["web"]) for path in find_leaves(model)
-            if any(path[:len(start)] == start for start in paths) and whole[0] and not named & set(path[2:]) and not is_excused(model, path)
+    if not whole[0]:
+        return None
+    named = set(re.findall(r"'([\w-]+)[^']*' ha(?:s|ve) no effect", "\n".join(whole[1])))
+    return [".".join(map(str, path)) for path in find_leaves(model)
+            if any(path[:len(start)] == start for start in paths) and not named & set(path[2:]) and not is_excused(model, path)
             and translate(without(model, path)) == whole]
 
 
@@ -154,13 +156,16 @@ def make_model(rng, service):
 
 
 def test_each_key_has_an_effect_or_a_warning(folder):
-    ignored = []
+    ignored, accepted = [], 0
     for seed in SEEDS:
         rng = random.Random(seed)
         keys = [*list(ACCEPTED)[seed % 20::20], *rng.sample(list(ACCEPTED), 2), *rng.sample(["deploy", "volumes", "healthcheck", "x-once"], 1)]
         model = make_model(rng, {key: generate(rng, ACCEPTED[key]) for key in keys})
-        ignored += [f"seed {seed}: {path} of {json.dumps(service)}" for path, service in find_ignored(folder, model, [("services", "web")])]
+        paths = find_ignored(folder, model, [("services", "web")])
+        accepted += paths is not None
+        ignored += [f"seed {seed}: {path} of {json.dumps(model['services']['web'])}" for path in paths or []]
     assert not ignored, "\n".join(ignored)
+    assert accepted > len(SEEDS) / 2
 
 
 USER = {"networks": ["front", "back"], "volumes": ["data:/data", "logs:/logs"], "secrets": ["stored", "key"], "configs": ["inline", "filed"]}
@@ -168,7 +173,7 @@ USER = {"networks": ["front", "back"], "volumes": ["data:/data", "logs:/logs"], 
 
 def test_each_declaration_has_an_effect_or_a_warning(folder):
     models = [make_model(random.Random(seed), USER) for seed in SEEDS[::8]]
-    assert {path for model in models for path, _ in find_ignored(folder, model, [(kind,) for kind in USER])} == set()
+    assert {path for model in models for path in find_ignored(folder, model, [(kind,) for kind in USER])} == set()
 
 
 def test_the_other_keys_are_refused(folder):
