@@ -133,9 +133,10 @@ sanitized:
 fuzz:
 	$(BASE_PYTHON) tests/fuzz/run --seconds=$(SECONDS) $(TARGETS)
 
-# On programs as users get them. Nomad and Kubernetes are fetched only for their own benchmarks.
+# On programs as users get them. Nomad, Kubernetes and Docker Compose are fetched only for their own benchmarks.
 BENCHES = $(or $(filter-out --quick,$(ARGS)),nomad sharing)
-bench: $(VENV)/.ready $(JARS) $(SPARK) $(HADOOP) $(SLURM)/.peers $(if $(filter nomad outage,$(BENCHES)),$(NOMAD)) $(if $(filter sharing,$(BENCHES)),$(KUBERNETES))
+bench: $(VENV)/.ready $(JARS) $(SPARK) $(HADOOP) $(SLURM)/.peers $(if $(filter nomad outage,$(BENCHES)),$(NOMAD)) $(if $(filter sharing,$(BENCHES)),$(KUBERNETES)) \
+    $(if $(filter releases,$(BENCHES)),$(COMPOSE))
 	[ -f build-release/build.ninja ] || packaging/configure build-release -Db_lto=true
 	ninja -C build-release benchmarks
 	$(PYTHON) bench/run $(ARGS)

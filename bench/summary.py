@@ -163,6 +163,14 @@ ROWS = [
         ("the same at a failover", "nodes", figure("failover_handshakes"), 1.5, False),
         ("leader's memory per node after a restart, kB", "nodes", figure("restart_kb"), None, False),
         ("the same after a failover, kB", "nodes", figure("failover_kb"), None, False)]),
+    *((f"a stack of {count} services, time to that of Docker Compose", "", [
+        (name, "releases", figure(f"{step}_{count}_ratio"), target, False) for name, step, target in (
+            ("first deploy, with 3 s added to Compose", "first", 1),
+            ("deploy without a change", "unchanged", 0.5),
+            ("one variable changes, with 3 s added", "variable", 1),
+            ("restart, with 3 s added", "restart", 1),
+            ("one-off command", "run", 0.5),
+            ("delete", "delete", 0.5))]) for count in (2, 20)),
     ("a backup", "", [
         ("the pause of a volume's task, to the time of cp", "backup", figure("pause_ratio"), 0.1, False)]),
     ("a private network", "", [
