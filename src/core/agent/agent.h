@@ -24,6 +24,7 @@
 #include "proto/mesos.pb-c.h"
 
 struct agent;
+struct agent_task;
 struct acls_decision;
 
 // ---- effects ----
@@ -263,6 +264,8 @@ void agent_volume_moved(struct agent *agent, struct instant now);
 void agent_disk_usage(struct agent *agent, double usage, struct instant now);
 // Destroys an executor's container, and fails its tasks with the message. Harmless if it has ended.
 void agent_stop_for_disk(struct agent *agent, const char *container_id, const char *message);
+// No peer in the overlay needs the leaving task any more, so its kill goes on.
+void agent_release_task(struct agent_task *task, struct instant now);
 void agent_path_removed(struct agent *agent, bool succeeded);
 // Reports that a path could not be removed. The core calls ops.remove_path again later.
 void agent_path_stays(struct agent *agent, const char *path, struct instant now);

@@ -12,8 +12,6 @@
 #include "model/overlay.h"
 #include "wire/shape.h"
 
-#define LEAVE_NS (2 * NS_PER_S)
-
 void agent_executor_fail(struct agent_executor *executor, Mesos__V1__TaskState state,
                          Mesos__V1__TaskStatus__Reason reason, const char *message)
 {
@@ -107,8 +105,8 @@ static bool serves_peers(const struct agent_task *task)
     return false;
 }
 
-// Gives the task's peers time to take their new connections elsewhere. Returns whether the kill
-// waits. A kill that overrides the grace period with 0 does not wait.
+// Gives the task's peers time to take their new connections elsewhere, until agent_release_task.
+// Returns whether the kill waits. A kill that overrides the grace period with 0 does not wait.
 static bool delay_kill(struct agent_task *task, const Mesos__V1__KillPolicy *policy,
                        struct instant now)
 {
@@ -118,7 +116,7 @@ static bool delay_kill(struct agent_task *task, const Mesos__V1__KillPolicy *pol
         task->is_leaving = true;
         task->leave_grace_ns = -1;
         task->leave.run = on_left;
-        timer_set(timers, &task->leave, now.mono + LEAVE_NS);
+        timer_set(timers, &task->leave, now.mono + OVERLAY_LEAVE_MS * NS_PER_MS);
     }
     if (grace != NULL && grace->nanoseconds <= 0)
         timer_cancel(timers, &task->leave);
@@ -126,6 +124,14 @@ static bool delay_kill(struct agent_task *task, const Mesos__V1__KillPolicy *pol
              (task->leave_grace_ns < 0 || grace->nanoseconds < task->leave_grace_ns))
         task->leave_grace_ns = grace->nanoseconds;
     return timer_is_set(&task->leave);
+}
+
+void agent_release_task(struct agent_task *task, struct instant now)
+{
+    if (!timer_is_set(&task->leave))
+        return;
+    log_info("Task '%s' is no longer needed by its peers", task->info->task_id->value);
+    timer_set(&task->executor->framework->agent->timers, &task->leave, now.mono);
 }
 
 // Ends an executor whose tasks were all killed before it got one. A built-in executor that has not

@@ -99,7 +99,8 @@ static void send_update(struct master *m, const char *agent_id, Meseta__Overlay_
     Meseta__Link__ToAgent message = MESETA__LINK__TO_AGENT__INIT;
     message.type = TO_AGENT(OVERLAY);
     message.overlay = update;
-    if (a != NULL && a->has_overlay && update->n_nodes + update->n_accepted + update->n_taken > 0)
+    size_t count = update->n_nodes + update->n_accepted + update->n_taken + update->has_avoided;
+    if (a != NULL && a->has_overlay && count > 0)
         master_agent_send(a, &message);
 }
 
@@ -353,6 +354,19 @@ static Meseta__Overlay__Node *admit(const struct agent *a, const struct overlay_
     return next;
 }
 
+// Tells the node of a leaving endpoint that the agent's containers have turned away from it.
+static void relay_avoided(const struct agent *a, uint32_t address)
+{
+    struct master *m = a->master;
+    const struct overlay_node *holder =
+        map_get(&m->overlay->addresses, overlay_address_text(m->scratch, address));
+    Meseta__Overlay__Update update = MESETA__OVERLAY__UPDATE__INIT;
+    WIRE_SET(&update, avoided, address);
+    update.avoided_by = arena_strdup(m->scratch, a->id);
+    if (holder != NULL)
+        send_update(m, holder->info->agent_id, &update);
+}
+
 void master_overlay_take(struct agent *a, const Meseta__Overlay__Announcement *announcement)
 {
     struct master *m = a->master;
@@ -372,6 +386,8 @@ void master_overlay_take(struct agent *a, const Meseta__Overlay__Announcement *a
     WIRE_FOREACH (announcement, known_agents, id)
         map_put(&due, id, NULL);
     send_nodes(m->overlay, node, &due, &reply);
+    WIRE_FOREACH (announcement, avoided, address)
+        relay_avoided(a, address);
     map_free(&due);
 }
 

@@ -29,6 +29,7 @@
 enum {
     OVERLAY_PORT = 789, // UDP. It is below 1024, so no user of a node can bind it first.
     OVERLAY_VNI_MAX = (1 << 24) - 1,
+    OVERLAY_LEAVE_MS = 2000,   // the longest that a kill waits for the task's callers
     OVERLAY_NETWORKS_MAX = 32, // of one task
     OVERLAY_ITEMS_MAX = 100,   // aliases or ports of one group
     OVERLAY_NAME_SIZE_MAX = 253,

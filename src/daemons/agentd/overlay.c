@@ -20,15 +20,21 @@ static bool is_ready(const struct agent_task *task)
            image_report_label(status, IMAGE_CHECK_LABEL) == NULL;
 }
 
+static struct agent_task *find_task(const struct agent_daemon *d, const char *container_id)
+{
+    const struct agent_executor *executor = map_get(&d->agent->containers, container_id);
+    if (executor == NULL || !executor->is_generated)
+        return NULL;
+    struct agent_task *task = map_get(&executor->framework->tasks, executor->id);
+    return task != NULL && task->executor == executor ? task : NULL;
+}
+
 static bool describe(void *ctx, const char *container_id, Meseta__Overlay__Endpoint *endpoint)
 {
-    const struct agent_executor *executor =
-        map_get(&daemon_cast(ctx)->agent->containers, container_id);
-    if (executor == NULL || !executor->is_generated)
+    const struct agent_task *task = find_task(daemon_cast(ctx), container_id);
+    if (task == NULL)
         return false;
-    const struct agent_task *task = map_get(&executor->framework->tasks, executor->id);
-    if (task == NULL || task->executor != executor)
-        return false;
+    const struct agent_executor *executor = task->executor;
     char *user = WIRE_GET(task->info->command, user);
     endpoint->framework_id = executor->framework->info->id->value;
     endpoint->task_id = task->info->task_id->value;
@@ -47,7 +53,17 @@ static void announce(void *ctx, Meseta__Overlay__Announcement *announcement)
     agent_link_send(daemon_cast(ctx)->link, &message);
 }
 
-const struct overlay_ops agent_overlay_ops = {.describe = describe, .announce = announce};
+static void release(void *ctx, const char *container_id)
+{
+    struct agent_daemon *d = daemon_cast(ctx);
+    struct agent_task *task = find_task(d, container_id);
+    if (task != NULL)
+        agent_release_task(task, env_now(d->env));
+    agent_daemon_touch(d);
+}
+
+const struct overlay_ops agent_overlay_ops = {
+    .describe = describe, .announce = announce, .release = release};
 
 static void send_probe(void *ctx, Meseta__Overlay__Probe *probe)
 {

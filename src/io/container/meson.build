@@ -94,6 +94,7 @@ container_lib = static_library('meseta-container', files(
     'oci/filter.c',
     'oci/isolator.c',
     'order_write.c',
+    'overlay/callers.c',
     'overlay/members.c',
     'parent_acl.c',
     'parts.c',

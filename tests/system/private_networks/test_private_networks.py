@@ -112,6 +112,21 @@ def check_update(site, client):
     return update.result()
 
 
+def check_kill(site, client):
+    """A server that dies at once ends its open request first. The agent's log tells that no timeout has ended the wait."""
+    servers = site.deploy("shop/echo", {"front": []}, instances=2)
+    wait_reached(client, "echo", *servers)
+    with client.socket() as held:
+        held.connect((servers[1].address, 80))
+        site.service.ask("DELETE", f"/v2/apps/shop/echo/tasks/{servers[1].id}?scale=true")
+        wait_for(lambda: {client.fetch("echo") for _ in range(4)} == {servers[0].id}, 60, "the turn")
+        held.sendall(b"GET / HTTP/1.0\r\n\r\n")
+        with held.makefile() as response:
+            assert servers[1].id in response.read()
+    wait_for(lambda: "is no longer needed" in site.agents[1].read_log().partition(f"kill task '{servers[1].id}")[2], 60, "the release")
+    site.service.ask("DELETE", "/v2/apps/shop/echo?force=true")
+
+
 def check_move(site, client, db):
     """One UDP flow follows the move. Its datagrams are larger than the MTU between the nodes, which is unusually small."""
     subprocess.run(["ip", "link", "set", "bridge0", "mtu", "1300"], check=True)
@@ -197,6 +212,7 @@ def test_private_networks(hub, cluster):
     with client.socket() as one, pytest.raises(ConnectionRefusedError):
         one.connect((client.resolve("web"), 84))
 
+    check_kill(site, client)
     webs = check_update(site, client)
     check_restarts(site, client, check_move(site, client, db))
 

@@ -8,7 +8,9 @@
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "container/container.h"
+#include "container/overlay/callers.h"
 #include "container/parts.h"
 #include "env/program.h"
 #include "model/overlay.h"
@@ -17,6 +19,7 @@
 
 #define GATHER_NS (10 * NS_PER_MS) // changes within this time share one announcement and one update
 #define RETRY_NS NS_PER_S
+#define CALLERS_AGAIN_NS (30 * NS_PER_MS)
 #define OWN_NODE ""
 #define UPDATES_PART "updates of private networks"
 
@@ -33,11 +36,16 @@ struct member {
     bool is_stale;           // Its peers have changed since mesos-network last got its view.
     int64_t retry_at;        // monotonic; 0: the last update has succeeded
     struct program *program; // the running update, or NULL
+    // While it is LEAVING.
+    int64_t leave_until;     // monotonic; 0 after its release
+    struct map avoided_by;   // the ids of the agents that have confirmed
+    struct env_work *search; // for its callers' connections; or NULL
 };
 
 struct known_node {
     struct arena *arena; // owns `info`
     Meseta__Overlay__Node *info;
+    bool is_confirmed; // Its agent was told that its leaving endpoints are avoided.
 };
 
 struct overlay {
@@ -123,7 +131,7 @@ static void put_node(struct overlay *o, const Meseta__Overlay__Node *info)
         node_free(map_remove(&o->nodes, info->agent_id));
         return;
     }
-    struct known_node *node = mem_alloc(sizeof(*node));
+    struct known_node *node = mem_zalloc(sizeof(*node));
     node->arena = arena_new(512, 0);
     node->info = WIRE_COPY(node->arena, Meseta__Overlay__Node, info);
     node_free(map_put(&o->nodes, node->info->agent_id, node));
@@ -203,6 +211,124 @@ static void start_update(struct overlay *o, struct member *member)
         o->program_count++;
 }
 
+// ---- leaving ----
+
+// Adds the endpoint's names, each with its network, or only looks for them. Returns whether one of
+// them was there.
+static bool match_names(struct arena *arena, const Meseta__Overlay__Endpoint *endpoint,
+                        struct map *names, bool adds)
+{
+    WIRE_FOREACH (endpoint, groups, group) {
+        if (!text_starts_with(group, OVERLAY_PRIVATE))
+            continue;
+        const char *topic = overlay_topic(arena, endpoint->owner, group);
+        for (char **name = overlay_list_items(arena, group); *name != NULL; name++) {
+            const char *key = arena_printf(arena, "%s %s", topic, text_lower(*name));
+            if (adds)
+                map_put(names, key, NULL);
+            else if (map_has(names, key))
+                return true;
+        }
+    }
+    return false;
+}
+
+// Returns the best state of the endpoints that could take over a name, or LEAVING if there is none.
+static Meseta__Overlay__Endpoint__State find_successor(const struct overlay *o,
+                                                       const Meseta__Overlay__Endpoint *leaving)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    Meseta__Overlay__Endpoint__State best = OVERLAY_STATE(LEAVING);
+    struct map names = MAP_INIT;
+    match_names(arena, leaving, &names, true);
+    MAP_FOREACH (&o->nodes, entry)
+        WIRE_FOREACH (((const struct known_node *)entry->value)->info, endpoints, one)
+            if (best != OVERLAY_STATE(READY) && one->state != OVERLAY_STATE(LEAVING) &&
+                strcmp(one->owner, leaving->owner) == 0 && match_names(arena, one, &names, false))
+                best = one->state;
+    map_free(&names);
+    return best;
+}
+
+// Whether this node's members have turned away from the node's leaving endpoint, as far as they
+// can. They stay with it while its successors are not ready.
+static bool is_avoided(const struct overlay *o, const Meseta__Overlay__Node *node,
+                       const Meseta__Overlay__Endpoint *leaving)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    MAP_FOREACH (&o->members, entry) {
+        const struct member *member = entry->value;
+        if (member->stage != MEMBER_PROPOSED && (member->is_stale || member->program != NULL) &&
+            overlay_find_endpoint(select_peers(arena, member, node), leaving->address) != NULL)
+            return false;
+    }
+    return find_successor(o, leaving) != OVERLAY_STATE(UNREADY);
+}
+
+// Adds the confirmations that other nodes wait for.
+static void add_avoided(struct overlay *o, Meseta__Overlay__Announcement *announcement,
+                        struct arena *arena)
+{
+    MAP_FOREACH (&o->nodes, entry) {
+        struct known_node *node = entry->value;
+        if (node->is_confirmed || strcmp(entry->key, OWN_NODE) == 0)
+            continue;
+        node->is_confirmed = true;
+        WIRE_FOREACH (node->info, endpoints, one) {
+            if (one->state != OVERLAY_STATE(LEAVING))
+                continue;
+            if (!is_avoided(o, node->info, one)) {
+                node->is_confirmed = false;
+                continue;
+            }
+            WIRE_RESERVE(arena, announcement, avoided, 1);
+            WIRE_PUSH(announcement, avoided, one->address);
+        }
+    }
+}
+
+static void release(struct overlay *o, struct member *member)
+{
+    member->leave_until = 0;
+    o->ops->release(o->ctx, member->container->id);
+}
+
+static void on_callers_found(void *ctx, bool has_callers)
+{
+    struct member *member = ctx;
+    struct overlay *o = overlay_of(member->container);
+    member->search = NULL;
+    if (has_callers)
+        env_timer_set(o->owner->env, &o->retry, CALLERS_AGAIN_NS);
+    else
+        release(o, member);
+}
+
+static void follow_leaving(struct overlay *o, struct member *member)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    bool has_alternative = find_successor(o, member->endpoint) != OVERLAY_STATE(LEAVING);
+    bool is_confirmed = is_avoided(o, find_node(o, OWN_NODE), member->endpoint);
+    MAP_FOREACH (&o->nodes, entry) {
+        const Meseta__Overlay__Node *peers = select_peers(arena, member, find_node(o, entry->key));
+        WIRE_FOREACH (peers, endpoints, one)
+            WIRE_FOREACH (one, groups, group) // the ingress has its own list of instances
+                has_alternative |= strcmp(group, OVERLAY_PROXY) == 0;
+        is_confirmed &= peers == NULL || strcmp(entry->key, OWN_NODE) == 0 ||
+                        map_has(&member->avoided_by, entry->key);
+    }
+    if (!has_alternative)
+        release(o, member);
+    else if (is_confirmed)
+        member->search = callers_find(
+            o->owner->env, &(struct callers_query){.pid = container_inner_pid(member->container),
+                                                   .address = member->endpoint->address,
+                                                   .subnet = member->subnet,
+                                                   .prefix = member->prefix,
+                                                   .on_done = on_callers_found,
+                                                   .ctx = member});
+}
+
 // ---- the turn ----
 
 static Meseta__Overlay__Node list_members(const struct overlay *o, struct arena *arena,
@@ -232,11 +358,15 @@ static void put_own_node(struct overlay *o)
     put_node(o, &own);
 }
 
+// Sends nothing without news or confirmations.
 static void announce(struct overlay *o)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    Meseta__Overlay__Node own = list_members(o, arena, true);
     Meseta__Overlay__Announcement announcement = MESETA__OVERLAY__ANNOUNCEMENT__INIT;
+    add_avoided(o, &announcement, arena);
+    if (!o->has_news && announcement.n_avoided == 0)
+        return;
+    Meseta__Overlay__Node own = list_members(o, arena, true);
     WIRE_SHARE(&announcement, endpoints, &own, endpoints);
     WIRE_SET(&announcement, is_first, !o->has_announced);
     WIRE_RESERVE(arena, &announcement, known_agents, o->nodes.count);
@@ -253,7 +383,7 @@ static void on_turn(struct timer *timer, struct instant now)
     bool has_failures = false;
     if (o->has_news)
         put_own_node(o);
-    if (o->has_news && o->is_connected)
+    if (o->is_connected)
         announce(o);
     o->has_news = false;
     MAP_FOREACH (&o->members, entry) {
@@ -262,6 +392,8 @@ static void on_turn(struct timer *timer, struct instant now)
                       member->program == NULL && member->retry_at <= now.mono;
         if (is_due && o->program_count < PROGRAMS_MAX)
             start_update(o, member);
+        if (now.mono < member->leave_until && member->search == NULL)
+            follow_leaving(o, member);
         has_failures |= member->retry_at != 0;
     }
     if (has_failures)
@@ -393,6 +525,8 @@ void overlay_leave(const struct container *container)
         return;
     o->program_count -= member->program != NULL;
     program_detach(member->program); // the directory's lock keeps it apart from what follows
+    env_work_forget(member->search);
+    map_free(&member->avoided_by);
     map_free(&member->topics);
     arena_free(member->arena);
     mem_free(member);
@@ -407,9 +541,12 @@ void overlay_follow_tasks(struct overlay *o)
         struct member *member = entry->value;
         Meseta__Overlay__Endpoint now = {.state = OVERLAY_STATE(UNREADY)};
         (void)o->ops->describe(o->ctx, entry->key, &now);
-        if (now.state != member->endpoint->state)
-            note_news(o);
+        if (now.state == member->endpoint->state)
+            continue;
+        note_news(o);
         member->endpoint->state = now.state;
+        if (now.state == OVERLAY_STATE(LEAVING))
+            member->leave_until = env_now(o->owner->env).mono + OVERLAY_LEAVE_MS * NS_PER_MS;
     }
 }
 
@@ -443,6 +580,9 @@ void overlay_take_update(struct overlay *o, const Meseta__Overlay__Update *updat
         WIRE_SET(&next, is_silent, told->is_silent);
         put_node(o, &next);
     }
+    struct member *leaving = update->has_avoided ? find_by_address(o, update->avoided) : NULL;
+    if (leaving != NULL && leaving->leave_until != 0 && update->avoided_by != NULL)
+        map_put(&leaving->avoided_by, update->avoided_by, NULL);
     WIRE_FOREACH (update, taken, address)
         take_refusal(o, find_by_address(o, address));
     WIRE_FOREACH (update, accepted, address) {

@@ -3,6 +3,10 @@
 // The agent's side of the overlay. A *member* is a container of this node that has an endpoint. The
 // agent announces its members, collects their peers from the master's updates, and runs
 // mesos-network for each member whose view has changed.
+//
+// A member that is about to be killed is LEAVING. If its callers have somewhere else to go, it is
+// *released* when each node with peers has confirmed that they avoid it, and their connections to
+// it have ended. Otherwise it is released at once. After OVERLAY_LEAVE_MS, the kill goes on anyway.
 
 #pragma once
 
@@ -28,6 +32,7 @@ struct overlay_ops {
     // the texts. Returns false if there is no such task.
     bool (*describe)(void *ctx, const char *container_id, Meseta__Overlay__Endpoint *endpoint);
     void (*announce)(void *ctx, Meseta__Overlay__Announcement *announcement);
+    void (*release)(void *ctx, const char *container_id);
 };
 // Call this after the recovery. Returns the containerizer's overlay.
 struct overlay *overlay_start(struct containerizer *c, const struct overlay_ops *ops, void *ctx);
