@@ -10,7 +10,6 @@ import ipaddress
 import os
 import signal
 import socket
-import subprocess
 import sys
 import time
 
@@ -70,8 +69,21 @@ class Balancer:
         self.setup: Setup | None = None  # the last that was tried
         self.proxy: Proxy | None = None  # takes new connections
         self.size = 0  # of its routes, in kB
-        self.former: dict[subprocess.Popen[bytes], int] = {}  # the same for each, the oldest first
+        self.former: dict[Proxy, int] = {}  # the same for each, the oldest first
         self.working: set[str] = set()  # backends
+
+    def report_draining(self) -> dict[str, bool]:
+        """Whether each draining task still has requests. A former process cannot be asked, so its tasks are left out."""
+        if self.proxy is None or not self.answer.get("draining"):
+            return {}
+        try:
+            used = self.proxy.find_used()
+        except OSError:
+            return {}
+        formers = [proxy.last_used for proxy in self.former if proxy.process.poll() is None]
+        tasks = {key: self.plan.known[key] for key in self.answer["draining"]}
+        return {key: bool(servers & used) for key, servers in tasks.items()
+                if servers & used or not any(former is None or servers & former for former in formers)}
 
     def make_report(self) -> Json:
         hosts = {}
@@ -79,7 +91,8 @@ class Balancer:
             with contextlib.suppress(OSError):
                 self.working = self.proxy.find_working(self.working)
             hosts = {host.name: host.report(self.proxy.setup, self.working) for host in self.hosts.values()}
-        return {**self.account.report(), "hosts": hosts, "sharesBackends": True, "knowsRouteSettings": True}
+        return {**self.account.report(), "hosts": hosts, "draining": self.report_draining(), "sharesBackends": True,
+                "knowsRouteSettings": True}
 
     def take(self, answer: Json, problems: set[str]) -> None:
         self.answer = answer
@@ -121,8 +134,8 @@ class Balancer:
         while self.former and (len(self.former) >= FORMER_MAX or sum(self.former.values()) + self.size + self.admission.size > 2 * BUDGET):
             oldest = next(iter(self.former))
             del self.former[oldest]
-            oldest.kill()
-            oldest.wait()
+            oldest.process.kill()
+            oldest.process.wait()
 
     def replace_proxy(self, setup: Setup) -> None:
         old = self.proxy
@@ -133,11 +146,11 @@ class Balancer:
         log(f"Serving {len(setup.backends)} ports of apps with {name}.cfg")
         if old is not None:
             old.retire()
-            self.former[old.process] = self.size
+            self.former[old] = self.size
         self.size = self.admission.size
 
     def apply(self, problems: set[str]) -> None:
-        self.former = {process: size for process, size in self.former.items() if process.poll() is None}
+        self.former = {proxy: size for proxy, size in self.former.items() if proxy.process.poll() is None}
         setup = self.setup = self.make_setup()
         try:
             if self.proxy is not None:
@@ -182,15 +195,15 @@ class Balancer:
                 log(problem)
             told = problems
             time.sleep(min(time.monotonic() - began, 0.2))  # a burst of events gets few rounds
-            self.service.wait(self.has_news)
+            self.service.wait(self.has_news, 0.1 if self.answer.get("draining") else 0.5)
         fail(f"HAProxy has ended with the status {self.proxy.process.returncode}")
 
     def close(self) -> None:
         READERS.shutdown(wait=False, cancel_futures=True)
         self.service.close()
         self.account.close()
-        for process in [*self.former, *([self.proxy.process] if self.proxy else [])]:
-            process.terminate()
+        for proxy in [*self.former, *([self.proxy] if self.proxy else [])]:
+            proxy.process.terminate()
 
 
 def main() -> None:

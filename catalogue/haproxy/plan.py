@@ -115,6 +115,7 @@ class Plan:
         self.sockets: dict[int, socket.socket] = {}  # by service port
         self.owners: dict[int | str, str] = {}  # port or route -> app's id
         self.tasks: set[str] | None = None  # ids
+        self.known: dict[str, set[Server]] = {}  # all servers that a listed or draining task has had, by its id
 
     def open_port(self, port: int) -> str | None:
         """Returns why that is impossible, or None."""
@@ -156,7 +157,9 @@ class Plan:
             if not endpoint or task["id"] not in (self.tasks or ()) or ("private" in endpoint and not NETWORK):
                 continue
             try:
-                servers.add(Server(find_ip(endpoint["host"]), endpoint["port"], "private" in endpoint))
+                server = Server(find_ip(endpoint["host"]), endpoint["port"], "private" in endpoint)
+                servers.add(server)
+                self.known[task["id"]].add(server)
             except (OSError, ValueError):
                 problems.add(f"{wish.who}: the host {endpoint['host']!r} has no address")
         return servers
@@ -171,6 +174,8 @@ class Plan:
         # A new leader may not know a task's health at first. The task then stays as it was.
         self.tasks = {task["id"] for wish in wishes for task in wish.tasks
                       if task.get("ready", self.tasks is None or task["id"] in self.tasks)}
+        ids = [*answer.get("draining", []), *(task["id"] for wish in wishes for task in wish.tasks)]
+        self.known = {key: self.known.get(key, set()) for key in ids}
         self.servers = {wish.backend.name: self.find_servers(wish, problems) for wish in wishes}
 
     def find_servers_of(self, running: list[Backend], present: Servers) -> Servers:

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import collections
+import contextlib
 import csv
 import ipaddress
 import os
@@ -36,12 +37,12 @@ def read_slot(row: dict[str, str]) -> Slot:
     return Slot(server, not int(row["srv_admin_state"]) & IN_MAINTENANCE, bool(int(row["srv_check_state"]) & CHECK_ENABLED))
 
 
-def fill_slots(backend: Backend, slots: dict[str, Slot], wanted: set[Server]) -> Changes:
-    """Gives each new server a closed slot. Raises OSError if that takes a new process."""
+def fill_slots(backend: Backend, slots: dict[str, Slot], wanted: set[Server], busy: set[str]) -> Changes:
+    """Gives each new server a closed slot that is not busy. Raises OSError if that takes a new process."""
     changes: Changes = {}
     for server in sorted(wanted - {slot.server for slot in slots.values() if slot.is_open}):
         key = next((key for key, slot in slots.items()
-                    if not slot.is_open and slot.server.is_private == server.is_private and key not in changes), None)
+                    if not slot.is_open and slot.server.is_private == server.is_private and key not in changes and key not in busy), None)
         if key is not None:
             command = f"set server {key} addr {server.ip} port {server.port}"
         elif server.is_private:
@@ -70,6 +71,7 @@ class Proxy:
     def __init__(self, name: str, setup: Setup, servers: Servers, fds: dict[str | int, int]) -> None:
         self.name, self.setup = name, setup
         self.servers: Servers | None = servers
+        self.last_used: set[Server] | None = None  # at its retirement; None: not known
         if os.path.exists(name + ".sock"):
             os.unlink(name + ".sock")
         with private_files(make_files(setup)) as files:
@@ -97,6 +99,8 @@ class Proxy:
         A soft stop closes HAProxy's namespaces, though its clients may still send a request each. So `grace` delays that stop, and the
         frontends are shut down here. That closes an inherited socket only once the process is stopping.
         """
+        with contextlib.suppress(OSError):
+            self.last_used = self.find_used()
         self.process.send_signal(signal.SIGUSR1)
         if not NETWORK:
             return
@@ -117,6 +121,16 @@ class Proxy:
             return {f"{row['be_name']}/{row['srv_name']}": read_slot(row) for row in rows if row["be_name"] not in (DASHBOARD, "relay")}
         except (IndexError, KeyError, TypeError, ValueError):
             raise OSError(f"HAProxy's table of servers cannot be read: {lines[:3]!r}") from None
+
+    def find_busy(self) -> set[str]:
+        """The slots with open requests or connections."""
+        rows = csv.DictReader(self.ask("show stat -1 4 -1").removeprefix("# ").splitlines())
+        return {f"{row['pxname']}/{row['svname']}" for row in rows if row["scur"] != "0"}
+
+    def find_used(self) -> set[Server]:
+        """The servers that have requests, or may get some."""
+        busy = self.find_busy()
+        return {slot.server for key, slot in self.read_slots().items() if slot.is_open or key in busy}
 
     def find_working(self, before: set[str]) -> set[str]:
         """The backends that redirect, or have a server that is up.
@@ -154,8 +168,9 @@ class Proxy:
             slots[name][key] = slot
             if slot.is_open and slot.server not in servers.get(name, ()):
                 closing[key] = [f"disable server {key}"], slot._replace(is_open=False)
+        busy = self.find_busy()
         for backend in self.setup.backends:
-            filling.update(fill_slots(backend, slots[backend.name], servers.get(backend.name, set())))
+            filling.update(fill_slots(backend, slots[backend.name], servers.get(backend.name, set()), busy))
         self.change(filling)
         filled = {key.partition("/")[0] for key in filling}
         for backend in self.setup.backends:

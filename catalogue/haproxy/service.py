@@ -15,7 +15,7 @@ from collections.abc import Callable, Sequence
 
 from task import ENV, Json
 
-POLL_S = 10  # a passed readiness check has no event
+POLL_S = 10  # the service forgets a balancer that does not report
 SILENCE_S = 25  # the service sends an empty line every ten seconds
 SETTINGS_SIZE_MAX = 100_000  # curl 7 refuses a line of more than 100 KiB
 
@@ -124,7 +124,7 @@ class Service:
                 return output[:-3]
         raise OSError("the masters do not answer")
 
-    def wait(self, has_news: Callable[[], bool]) -> None:
+    def wait(self, has_news: Callable[[], bool], pause_s: float) -> None:
         """Returns when the apps may have changed, or the caller has news. A new stream begins with an event, so none is missed."""
         if self.stream is None and self.ways:
             self.stream = open_stream(self.ways[0])
@@ -133,7 +133,7 @@ class Service:
         while self.stream is not None and self.stream.stdout is not None and time.monotonic() < until:
             if self.follow() or has_news():
                 return
-            if select.select([self.stream.stdout], [], [], 0.5)[0]:
+            if select.select([self.stream.stdout], [], [], pause_s)[0]:
                 data = self.stream.stdout.read(1 << 20)
                 self.heard_at = time.monotonic() if data else -math.inf
                 if data.strip():

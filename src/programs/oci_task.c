@@ -163,7 +163,8 @@ static int start_probe(void *, struct checker *checker, const Mesos__V1__Command
 static struct checker *end_probe(struct oci_probe *probe, bool has_failed)
 {
     char text[CHECK_OUTPUT_SIZE_MAX];
-    ssize_t size = has_failed ? pread(probe->output, text, sizeof(text), 0) : 0;
+    bool is_logged = has_failed && !checker_is_quiet(probe->checker);
+    ssize_t size = is_logged ? pread(probe->output, text, sizeof(text), 0) : 0;
     if (size > 0)
         fprintf(stderr, "%.*s\n", (int)size - (text[size - 1] == '\n'), text);
     fd_close_at(&probe->output);

@@ -372,7 +372,10 @@ static void fail_task(struct agent_task *task, const struct container_terminatio
         task->used = termination->used;
     agent_task_note_end(task, true);
     struct buf text AUTO_BUF = BUF_INIT;
-    if (executor->has_pending_termination) {
+    if (termination->has_only_pulled) {
+        update.state = MESOS__V1__TASK_STATE__TASK_FINISHED;
+        buf_puts(&text, "The image is on this node");
+    } else if (executor->has_pending_termination) {
         update.state = executor->pending_state;
         update.reason = executor->pending_reason;
         buf_puts(&text, executor->pending_message);

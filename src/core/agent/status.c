@@ -13,6 +13,7 @@
 #include "model/causes.h"
 #include "model/image_report.h"
 #include "model/task_state.h"
+#include "wire/shape.h"
 #include "wire/wire.h"
 
 static struct agent_status *status_new(size_t size)
@@ -137,6 +138,17 @@ static void add_label(Mesos__V1__TaskStatus *s, const char *key, const char *val
     s->labels->labels = all;
 }
 
+static void add_image_labels(const struct agent_executor *executor, Mesos__V1__TaskStatus *s,
+                             struct arena *arena)
+{
+    if (executor->image_digest != NULL)
+        add_label(s, IMAGE_DIGEST_LABEL, executor->image_digest, arena);
+    if (executor->image_volumes != NULL)
+        add_label(s, IMAGE_VOLUMES_LABEL, executor->image_volumes, arena);
+    if (executor->has_image_check)
+        add_label(s, IMAGE_CHECK_LABEL, "true", arena);
+}
+
 void agent_status_make_own(struct agent *agent, const struct own_update *update, struct instant now)
 {
     struct agent_status *status = status_new(512);
@@ -148,10 +160,11 @@ void agent_status_make_own(struct agent *agent, const struct own_update *update,
         agent_drain_mark_status(framework, status->message);
     struct agent_task *task =
         framework != NULL ? map_get(&framework->tasks, update->task_id) : NULL;
-    // A launch that has failed for want of volumes names them.
-    if (task != NULL && task->executor != NULL && task->executor->image_volumes != NULL)
-        add_label(status->message, IMAGE_VOLUMES_LABEL, task->executor->image_volumes,
-                  status->arena);
+    // A pull that has failed may know its digest, but that would pass for a success.
+    const struct agent_executor *executor = WIRE_GET(task, executor);
+    if (executor != NULL &&
+        (executor->image_volumes != NULL || update->state == MESOS__V1__TASK_STATE__TASK_FINISHED))
+        add_image_labels(executor, status->message, status->arena);
     // The master believes in a task that it asks about, so it needs an answer in any case.
     bool is_asked = update->reason == MESOS__V1__TASK_STATUS__REASON__REASON_RECONCILIATION;
     bool is_ending = framework != NULL && framework->is_terminating;
@@ -207,17 +220,6 @@ void agent_status_refuse_task(struct agent *agent, struct agent_framework *frame
 }
 
 // ---- a command task's image ----
-
-static void add_image_labels(const struct agent_executor *executor, Mesos__V1__TaskStatus *s,
-                             struct arena *arena)
-{
-    if (executor->image_digest != NULL)
-        add_label(s, IMAGE_DIGEST_LABEL, executor->image_digest, arena);
-    if (executor->image_volumes != NULL)
-        add_label(s, IMAGE_VOLUMES_LABEL, executor->image_volumes, arena);
-    if (executor->has_image_check)
-        add_label(s, IMAGE_CHECK_LABEL, "true", arena);
-}
 
 void agent_container_image(struct agent *agent, const char *container_id,
                            const struct image_report *report, struct instant now)

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "base/timer.h"
 #include "wire/wire.h"
 
 const struct check_kind check_kinds[] = {
@@ -157,6 +158,12 @@ void check_target_write(const struct check_target *target, ProtobufCMessage *che
         set_number(member, "protocol",
                    target->is_ipv6 ? MESOS__V1__NETWORK_INFO__PROTOCOL__IPv6
                                    : MESOS__V1__NETWORK_INFO__PROTOCOL__IPv4);
+}
+
+int64_t check_start_pause_ns(int64_t age_ns)
+{
+    const int64_t least_ns = 100 * NS_PER_MS, pause_ns = age_ns / 2;
+    return pause_ns < least_ns ? least_ns : pause_ns < NS_PER_S ? pause_ns : NS_PER_S;
 }
 
 void health_check_infer_type(Mesos__V1__HealthCheck *check)

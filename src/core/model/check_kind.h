@@ -58,6 +58,10 @@ bool check_target_read(const ProtobufCMessage *check, const struct check_kind *k
 void check_target_write(const struct check_target *target, ProtobufCMessage *check,
                         struct arena *arena);
 
+// Returns the pause between two checks of a task that has not passed any yet, by its age. A quick
+// program is found quickly, and a slow program is checked each second.
+int64_t check_start_pause_ns(int64_t age_ns);
+
 // Frameworks for old versions of Mesos send no type. Infers COMMAND or HTTP from the member.
 void health_check_infer_type(Mesos__V1__HealthCheck *check);
 

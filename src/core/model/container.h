@@ -129,5 +129,6 @@ struct container_termination {
     bool never_began;                     // an earlier agent exited before it started the process
     struct task_use used;                 // of a nested one, with a reason, or EARLY_FINISHED
     enum container_early early;
-    bool has_no_user; // the user is unknown, or the agent cannot switch to it
+    bool has_only_pulled; // as its OciInfo asks
+    bool has_no_user;     // the user is unknown, or the agent cannot switch to it
 };

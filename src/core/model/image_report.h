@@ -5,6 +5,7 @@
 // While the image is pulled, the agent sends TASK_STAGING with the progress as its message. These
 // updates have no uuid, so they may be lost. They and all later updates have the labels below, as
 // soon as the agent knows their values. A master repeats the labels in a reconciliation.
+// An update with the digest has all labels, unless it is TASK_STAGING and has a message.
 
 #pragma once
 

@@ -132,8 +132,6 @@ Mesos__V1__HealthCheck *oci_health_check(const Meseta__ImageRuntime *runtime, st
     check->timeout_seconds = seconds_or(given->timeout, 30);
     check->grace_period_seconds = seconds_or(given->startperiod, 0);
     check->consecutive_failures = given->retries > 0 ? (uint32_t)given->retries : 3;
-    double start_interval = seconds_or(given->startinterval, 5);
-    if (given->startperiod > 0 && start_interval < check->delay_seconds)
-        check->delay_seconds = start_interval;
+    check->has_meseta_start_delay_seconds = true;
     return check;
 }

@@ -42,6 +42,7 @@ static struct checker *make(const struct check_place *place, const ProtobufCMess
     checker->place.task_id = arena_strdup(checker->arena, place->task_id);
     checker->place.launcher_dir = arena_strdup(checker->arena, place->launcher_dir);
     checker->kind = kind;
+    checker->start_delay_ns = INT64_MAX;
     checker->name = arena_printf(checker->arena, "%s %s", kind->name, noun);
     if (!kind->is_network) {
         checker->command = WIRE_COPY(checker->arena, Mesos__V1__CommandInfo, target.command);
@@ -117,6 +118,8 @@ struct checker *checker_new(const struct check_place *place, const Mesos__V1__Ch
 
 static void on_failure(struct checker *checker, const char *text)
 {
+    if (checker->is_extra)
+        return;
     log_warning("%s for task '%s' failed: %s", checker->name, checker->place.task_id, text);
     int64_t age = env_now(checker->place.env).mono - checker->start;
     if (!checker->was_healthy && checker->grace_ns > 0 && age <= checker->grace_ns) {
@@ -127,6 +130,8 @@ static void on_failure(struct checker *checker, const char *text)
     checker->failures++;
     log_warning("%s for task '%s' failed %u times consecutively", checker->name,
                 checker->place.task_id, checker->failures);
+    if (checker->failures >= checker->failures_max)
+        checker_end_start(checker);
     checker->on_health(checker->ctx, false, checker->failures >= checker->failures_max);
 }
 
@@ -143,6 +148,7 @@ static void on_health_result(struct checker *checker, const struct probe_result 
         return;
     }
     bool is_new = !checker->was_healthy || checker->failures > 0;
+    checker_end_start(checker);
     checker->was_healthy = true;
     checker->failures = 0;
     if (is_new)
@@ -156,6 +162,8 @@ struct checker *checker_new_health(const struct check_place *place,
     struct checker *checker = make(place, &check->base, (int)check->type, "health check");
     set_times(checker, check->delay_seconds, check->interval_seconds, check->timeout_seconds);
     checker->grace_ns = to_ns(check->grace_period_seconds);
+    if (check->has_meseta_start_delay_seconds)
+        checker->start_delay_ns = to_delay_ns(check->meseta_start_delay_seconds);
     checker->failures_max = check->consecutive_failures;
     checker->on_result = on_health_result;
     checker->on_health = on_health;

@@ -61,6 +61,9 @@ struct checker *checker_free(struct checker *checker);
 void checker_pause(struct checker *checker);
 void checker_resume(struct checker *checker);
 
+// Whether the running probe is an extra probe of a starting task, whose output belongs in no log.
+bool checker_is_quiet(const struct checker *checker);
+
 // Returns the pid of the probe's child process, or 0 if there is none. Accepts NULL.
 pid_t checker_pid(const struct checker *checker);
 

@@ -2,6 +2,9 @@
 //
 // A checker's timing. The first probe follows the delay, and each later one starts an interval
 // after the last result. A probe that exceeds the timeout is stopped and counts as failed.
+//
+// While a task starts, its health check may have extra probes between these regular probes. They
+// only look for the first success, and do not move the regular probes.
 
 #include <stdio.h>
 #include <unistd.h>
@@ -30,11 +33,35 @@ static void wait(struct checker *checker, int64_t delay_ns)
     env_timer_set(checker->place.env, &checker->timer, delay_ns);
 }
 
+static void await_next(struct checker *checker)
+{
+    int64_t now = env_now(checker->place.env).mono, age_ns = now - checker->start;
+    int64_t regular_ns = checker->regular_at > now ? checker->regular_at - now : 0;
+    int64_t extra_ns = checker->start_delay_ns > age_ns    ? checker->start_delay_ns - age_ns
+                       : checker->state == CHECKER_PROBING ? check_start_pause_ns(age_ns)
+                                                           : 0;
+    wait(checker, extra_ns < regular_ns ? extra_ns : regular_ns);
+}
+
+void checker_end_start(struct checker *checker)
+{
+    checker->start_delay_ns = INT64_MAX;
+    checker->regular_at = env_now(checker->place.env).mono + checker->interval_ns;
+    wait(checker, checker->interval_ns);
+}
+
+bool checker_is_quiet(const struct checker *checker)
+{
+    return checker->is_extra;
+}
+
 void checker_finish(struct checker *checker, const struct probe_result *result)
 {
     CHECK(checker->state == CHECKER_PROBING);
     env_timer_cancel(checker->place.env, &checker->timer);
-    wait(checker, checker->interval_ns);
+    if (!checker->is_extra)
+        checker->regular_at = env_now(checker->place.env).mono + checker->interval_ns;
+    await_next(checker);
     if (result->outcome == PROBE_UNAVAILABLE) {
         log_info("%s for task '%s' is not available: %s", checker->name, checker->place.task_id,
                  result->text);
@@ -60,6 +87,8 @@ static void give_up(struct checker *checker)
 static void look(struct checker *checker)
 {
     checker->state = CHECKER_PROBING;
+    checker->is_extra = checker->start_delay_ns != INT64_MAX &&
+                        env_now(checker->place.env).mono < checker->regular_at;
     struct error err = {0};
     int r = start_probe(checker, &err);
     if (r < 0) {
@@ -85,7 +114,8 @@ void checker_start(struct checker *checker)
 {
     checker->timer.run = run_timer;
     checker->start = env_now(checker->place.env).mono;
-    wait(checker, checker->delay_ns);
+    checker->regular_at = checker->start + checker->delay_ns;
+    await_next(checker);
 }
 
 void checker_pause(struct checker *checker)

@@ -67,8 +67,11 @@ struct checker {
     int64_t grace_ns;
     int64_t start; // monotonic
     uint32_t failures, failures_max;
-    bool was_healthy; // at least once
+    bool was_healthy;       // at least once
+    int64_t start_delay_ns; // of the extra probes while the task starts; INT64_MAX: there are none
     // Timing, and the running probe.
+    int64_t regular_at;        // monotonic: a probe that starts earlier is an extra probe
+    bool is_extra;             // the running or last probe
     struct timer timer;        // WAITING: the next probe; PROBING: the timeout
     struct program *program;   // a command, or mesos-http-check
     void *connection;          // the state of a probe that connects from this process
@@ -77,6 +80,8 @@ struct checker {
 
 // ---- checker.c ----
 void checker_start(struct checker *checker);
+// Ends the extra probes. The interval counts from now. Call it from `on_result`.
+void checker_end_start(struct checker *checker);
 // A probe calls this when it ends, but never from within its `start`.
 void checker_finish(struct checker *checker, const struct probe_result *result);
 

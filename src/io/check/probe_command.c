@@ -41,11 +41,12 @@ static int start_child(struct checker *checker, struct error *err)
     int r = command_prepare(checker->command, environment, arena, &spawn, err);
     if (r < 0)
         return r;
+    int output_fd = checker->is_extra ? -1 : checker->place.output_fd;
     const struct program_order order = {
         .file = spawn.file,
         .arguments = (const char *const *)spawn.arguments,
         .environment = environment,
-        PROGRAM_FDS(-1, checker->place.output_fd, checker->place.output_fd),
+        PROGRAM_FDS(-1, output_fd, output_fd),
     };
     return program_start(checker->place.env, &order, on_end, checker, &checker->program, err);
 }

@@ -169,7 +169,7 @@ static bool check_volumes(struct container *container, const Meseta__ImageRuntim
     return true;
 }
 
-// Returns false if that has failed the container. By Mesos' rules, any image is tried.
+// Returns false if that has ended the container. By Mesos' rules, any image is tried.
 static bool take_image(struct container *container, struct container_image *one,
                        struct image *image, bool was_pulled)
 {
@@ -186,7 +186,11 @@ static bool take_image(struct container *container, struct container_image *one,
                                              .progress = was_pulled ? "" : NULL,
                                              .has_health_check = has_check,
                                              .volumes = list_volumes(image->runtime, arena)});
-    return check_volumes(container, image->runtime);
+    if (!container->spec->info->oci->only_pulls)
+        return check_volumes(container, image->runtime);
+    container->end.has_only_pulled = true;
+    container_begin_destroy(container);
+    return false;
 }
 
 // Returns false unless the task allows the node's copy while the registry does not answer.

@@ -146,13 +146,13 @@ class InMeseta:
         return {key: value for key, value in app.items() if value}
 
     def wait_task(self, name, condition, what):
-        """Returns the app's first task, when it has ended or meets the condition. A launch that only asks for volumes does not count."""
-        def asks_for_volumes(task):
-            return task["state"] == "TASK_FAILED" and "meseta_image_volumes" in str(task["statuses"][-1].get("labels"))
+        """Returns the app's first task, when it has ended or meets the condition. A task that only pulls the image does not count."""
+        def only_pulls(task):
+            return task["container"]["oci"].get("only_pulls")
 
         def find():
             tasks = self.secure.leader.get("/tasks?limit=1000&order=asc").json()["tasks"]
-            task = next((one for one in tasks if one["name"] == name and not asks_for_volumes(one)), None)
+            task = next((one for one in tasks if one["name"] == name and not only_pulls(one)), None)
             return task and (task["state"] in ENDS or condition(task)) and task
         return wait_for(find, 120, lambda: f"{what}: {self.secure.service.ask('GET', f'/v2/apps/{name}?embed=app.tasks').text}")
 

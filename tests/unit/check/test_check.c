@@ -263,6 +263,33 @@ static void test_grace_period_ends(void **state)
                         "ill kill ");
 }
 
+static void on_first_health(void *ctx, bool is_healthy, bool kills)
+{
+    on_health(ctx, is_healthy, kills);
+    env_stop(((struct world *)ctx)->env, 0);
+}
+
+// The regular probes would begin after an hour.
+static void test_extra_probes_count_no_failures(void **state)
+{
+    struct world *w = *state;
+    Mesos__V1__CommandInfo command = MESOS__V1__COMMAND_INFO__INIT;
+    Mesos__V1__HealthCheck info = MESOS__V1__HEALTH_CHECK__INIT;
+    command.value = (char[]){"look"};
+    info.type = MESOS__V1__HEALTH_CHECK__TYPE__COMMAND;
+    info.command = &command;
+    info.delay_seconds = info.interval_seconds = 3600;
+    info.grace_period_seconds = 0;
+    info.consecutive_failures = 1;
+    info.has_meseta_start_delay_seconds = true;
+    struct check_place place = place_of(w);
+    w->script = "1kn0";
+    w->checker = checker_new_health(&place, &info, on_first_health, w);
+    env_run(w->env);
+    assert_string_equal(trace(w), "well ");
+    assert_true(w->checker->timer.deadline - env_now(w->env).mono > 3000 * NS_PER_S);
+}
+
 static void test_huge_times(void **state)
 {
     assert_string_equal(check(*state, "4", COMMAND ",\"timeout_seconds\":1e300"), "4 ");
@@ -431,6 +458,7 @@ int main(void)
         TEST(test_first_failure_kills),
         TEST(test_grace_period),
         TEST(test_grace_period_ends),
+        TEST(test_extra_probes_count_no_failures),
         TEST(test_huge_times),
         TEST(test_tcp),
         TEST(test_child),

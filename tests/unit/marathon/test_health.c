@@ -90,6 +90,35 @@ static void test_grace(void **state)
     world_close(&w);
 }
 
+static void test_a_starting_instance_is_checked_each_second(void **state)
+{
+    (void)state;
+    struct world w;
+    world_open(&w, 1);
+    w.holds_tasks = true;
+    assert_int_equal(world_ask(&w, "POST", "/v2/apps",
+                               "{\"id\":\"/web\",\"cmd\":\"x\",\"healthChecks\":[{"
+                               "\"gracePeriodSeconds\":0,\"maxConsecutiveFailures\":1}]}"),
+                     201);
+    world_turn(&w, 2);
+    struct world_task *task = world_task(&w, "/web", 0);
+    task->bad_path = "/";
+    w.holds_tasks = false;
+    world_pass(&w, 10);
+    assert_true(w.probes_asked >= 9);
+    assert_int_equal(json_tree_number(app_of(&w), "tasksUnhealthy"), 0);
+    world_pass(&w, 30); // only the check after delaySeconds has counted
+    assert_int_equal(json_tree_number(app_of(&w), "tasksUnhealthy"), 1);
+    assert_false(task->is_over);
+    task->bad_path = NULL;
+    world_pass(&w, 2);
+    assert_int_equal(json_tree_number(app_of(&w), "tasksHealthy"), 1);
+    size_t asked = w.probes_asked;
+    world_pass(&w, 50);
+    assert_int_equal(w.probes_asked, asked);
+    world_close(&w);
+}
+
 // It is over in time, too, when the clock is set back meanwhile.
 static void test_grace_and_clock(void **state)
 {
@@ -221,9 +250,13 @@ static void test_spread(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_several),         cmocka_unit_test(test_grace),
-        cmocka_unit_test(test_grace_and_clock), cmocka_unit_test(test_restart),
-        cmocka_unit_test(test_old_checks),      cmocka_unit_test(test_rules),
+        cmocka_unit_test(test_several),
+        cmocka_unit_test(test_grace),
+        cmocka_unit_test(test_a_starting_instance_is_checked_each_second),
+        cmocka_unit_test(test_grace_and_clock),
+        cmocka_unit_test(test_restart),
+        cmocka_unit_test(test_old_checks),
+        cmocka_unit_test(test_rules),
         cmocka_unit_test(test_spread),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

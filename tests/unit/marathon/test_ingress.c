@@ -406,6 +406,55 @@ static void test_an_instance_is_dropped_before_its_kill(void **state)
     close_cluster(&w);
 }
 
+// Returns the id of the instance that drains.
+static const char *begin_drain(struct world *w)
+{
+    put(w, "ann", "web", "'instances':2,'taskKillGracePeriodSeconds':20", 200, "");
+    world_pass(w, 30);
+    put(w, "ann", "web", "'instances':1", 200, "");
+    return json_tree_get(exchange(w, balancer(w, 0), ""), "draining")->first->text;
+}
+
+static void report_requests(struct world *w, size_t index, const char *id, const char *has_some)
+{
+    exchange(w, balancer(w, index), FORMAT(w, "'draining':{'%s':%s}", id, has_some));
+    world_turn(w, 3);
+}
+
+static void test_a_kill_follows_the_last_request(void **state)
+{
+    struct world w;
+    open_site(&w, state);
+    const char *id = begin_drain(&w);
+    report_requests(&w, 0, id, "false");
+    assert_int_equal(world_count(&w, "/web"), 2);
+    report_requests(&w, 1, id, "false");
+    assert_int_equal(world_count(&w, "/web"), 1);
+
+    id = begin_drain(&w);
+    report_requests(&w, 0, id, "false");
+    report_requests(&w, 1, id, "true");
+    world_pass(&w, 10);
+    assert_int_equal(world_count(&w, "/web"), 2);
+    report_requests(&w, 1, id, "false");
+    assert_int_equal(world_count(&w, "/web"), 1);
+
+    report_requests(&w, 1, begin_drain(&w), "true"); // until the grace period ends
+    world_pass(&w, 21);
+    assert_int_equal(world_count(&w, "/web"), 1);
+    close_cluster(&w);
+}
+
+static void test_no_kill_waits_without_a_balancer(void **state)
+{
+    struct world w;
+    open_cluster(&w, state);
+    put(&w, "ann", "web", SHOP ",'instances':2", 201, "");
+    put(&w, "ann", "web", "'instances':1", 200, "");
+    assert_int_equal(world_count(&w, "/web"), 1);
+    close_cluster(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -424,6 +473,8 @@ int main(void)
         cmocka_unit_test(test_renewals_stay_within_the_limits_of_the_ca),
         cmocka_unit_test(test_keys_are_stored_and_go_only_to_balancers),
         cmocka_unit_test(test_an_instance_is_dropped_before_its_kill),
+        cmocka_unit_test(test_a_kill_follows_the_last_request),
+        cmocka_unit_test(test_no_kill_waits_without_a_balancer),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -306,7 +306,7 @@ static void a_slow_start_is_named_only_after_ten_minutes(void **state)
     begin(&w, 1, state);
     put_app(&w, "web",
             "'cmd':'sick','portDefinitions':[{}],'healthChecks':[{'path':'/up',"
-            "'gracePeriodSeconds':3600}]");
+            "'delaySeconds':16,'gracePeriodSeconds':3600}]");
     must_be_quiet = true;
     play(&w, 590);
     must_be_quiet = false;

@@ -3,7 +3,6 @@
 // Named volumes, and the same requests for apps' own volumes.
 
 #include "model/id_range.h"
-#include "model/image_report.h"
 #include "volume_agents.h"
 
 static void test_a_volume_outlives_its_app(void **state)
@@ -465,30 +464,14 @@ static const char *start_image(struct cluster *c, const char *id)
                       id),
          201, "");
     pass(c, 5);
-    Mesos__V1__Label label = MESOS__V1__LABEL__INIT;
-    Mesos__V1__Labels labels = MESOS__V1__LABELS__INIT;
-    Mesos__V1__TaskID task = MESOS__V1__TASK_ID__INIT;
-    Mesos__V1__TaskStatus status = MESOS__V1__TASK_STATUS__INIT;
-    Mesos__V1__Scheduler__Event__Update update = MESOS__V1__SCHEDULER__EVENT__UPDATE__INIT;
-    Mesos__V1__Scheduler__Event event = MESOS__V1__SCHEDULER__EVENT__INIT;
-    struct world_task *refused = world_task(w, id, 0);
-    label.key = (char *)IMAGE_VOLUMES_LABEL;
-    label.value = (char *)"/data";
-    labels.labels = (Mesos__V1__Label *[]){&label};
-    labels.n_labels = 1;
-    task.value = refused->id;
-    status.task_id = &task;
-    status.state = MESOS__V1__TASK_STATE__TASK_FAILED;
-    status.labels = &labels;
-    WIRE_SET(&status, reason, MESOS__V1__TASK_STATUS__REASON__REASON_CONTAINER_LAUNCH_FAILED);
-    update.status = &status;
-    event.update = &update;
-    WIRE_SET(&event, type, MESOS__V1__SCHEDULER__EVENT__TYPE__UPDATE);
-    marathon_take_event(w->core, &event, w->now);
-    world_end_task(w, refused, status.state);
+    struct world_task *pull = world_task(w, id, 0);
+    assert_true(pull->info->container->oci->only_pulls);
+    pull->image_volumes = "/data";
     w->holds_tasks = false;
     pass(c, 30);
+    assert_int_equal(world_task(w, id, 0)->agent, pull->agent);
     const Mesos__V1__ContainerInfo *container = world_task(w, id, 0)->info->container;
+    assert_false(container->oci->only_pulls);
     assert_int_equal(container->n_volumes, 1);
     AUTO_BUF struct buf text = BUF_INIT;
     wire_json_encode(&container->volumes[0]->base, &text);
@@ -514,6 +497,44 @@ static void test_an_admins_file_keeps_the_automatic_volume_of_root(void **state)
     send(&c, "GET", "/v2/apps/red", "", 200, "zoe.red-");
     finish(&c);
     roster = roster_free(roster);
+}
+
+#define IMAGE_APP "{'id':'/redis','container':{'runtime':'oci','docker':{'image':'i'}}}"
+
+static void test_only_a_whole_pull_makes_way_for_the_program(void **state)
+{
+    (void)state;
+    struct cluster c;
+    struct world *w = begin(&c);
+    for (size_t at = 0; at < w->agent_count; at++)
+        w->agents[at].attributes = OCI_ATTRIBUTE ":true";
+    w->holds_tasks = true;
+    send(&c, "POST", "/v2/apps", IMAGE_APP, 201, "");
+    pass(&c, 5);
+    struct world_task *task = world_task(w, "/redis", 0);
+    task->digest = arena_printf(w->arena, "sha256:%064d", 7);
+    task->message = "Pulling 'i': 1 of 500 MB";
+    world_send_state(w, task, MESOS__V1__TASK_STATE__TASK_STAGING);
+    task->digest = NULL;
+    task->message = "The registry has hung up";
+    world_end_task(w, task, MESOS__V1__TASK_STATE__TASK_FAILED);
+    pass(&c, 30);
+    send(&c, "GET", "/v2/apps/redis", "", 200, "has hung up");
+    task = world_task(w, "/redis", 0);
+    assert_true(task->info->container->oci->only_pulls);
+    task->image_volumes = "/data";
+    restart(&c);
+    w->holds_tasks = false;
+    pass(&c, 30);
+    assert_int_equal(world_task(w, "/redis", 0)->agent, task->agent);
+    assert_int_equal(world_task(w, "/redis", 0)->info->container->n_volumes, 1);
+
+    size_t count = w->task_count; // the same digest needs no second pull
+    world_end_task(w, world_task(w, "/redis", 0), MESOS__V1__TASK_STATE__TASK_FAILED);
+    restart(&c);
+    pass(&c, 60);
+    assert_int_equal(w->task_count, count + 1);
+    finish(&c);
 }
 
 static void delete_redis(struct cluster *c)
@@ -865,6 +886,7 @@ int main(void)
         cmocka_unit_test(test_bad_requests_change_nothing),
         cmocka_unit_test(test_an_admins_file_keeps_the_volume_of_root),
         cmocka_unit_test(test_an_admins_file_keeps_the_automatic_volume_of_root),
+        cmocka_unit_test(test_only_a_whole_pull_makes_way_for_the_program),
         cmocka_unit_test(test_an_automatic_volume_outlasts_a_change_of_admins),
         cmocka_unit_test(test_members_have_only_their_own),
         cmocka_unit_test(test_a_member_gets_half_of_a_nodes_disk),

@@ -5,7 +5,8 @@
 #include "member_stories.h"
 
 #define APP(id, port, more)                                                                        \
-    "{'id':'" id "','cpus':0.1,'container':{'runtime':'oci','docker':{'image':'x@sha256:"          \
+    "{'id':'" id "','cpus':0.1,'autoVolume':false,"                                                \
+    "'container':{'runtime':'oci','docker':{'image':'x@sha256:"                                    \
     "0123456789012345678901234567890123456789012345678901234567890123'},"                          \
     "'portMappings':[{'containerPort':80,'hostPort':" #port "}]" more "}}"
 
@@ -166,8 +167,10 @@ static void test_an_owner_has_a_hundred_ports(void **state)
 static void deploy_tag(struct world *w, const char *tag, const char *more, int status)
 {
     as(w, "zoe", "PUT", "/v2/apps/db?force=true",
-       FORMAT(w, "{'cpus':0.1,'container':{'runtime':'oci','docker':{'image':'x:%s'},%s}}", tag,
-              more),
+       FORMAT(w,
+              "{'cpus':0.1,'autoVolume':false,"
+              "'container':{'runtime':'oci','docker':{'image':'x:%s'},%s}}",
+              tag, more),
        status, "");
     world_pass(w, 10);
 }
@@ -213,7 +216,8 @@ static void test_a_limit_on_gpus_stops_an_app_only_after_the_pull(void **state)
 {
     (void)state;
 #define ON_A_GPU(tag)                                                                              \
-    "{'id':'/g','gpus':1,'container':{'runtime':'oci','docker':{'image':'x:" tag "'}}}"
+    "{'id':'/g','gpus':1,'autoVolume':false,"                                                      \
+    "'container':{'runtime':'oci','docker':{'image':'x:" tag "'}}}"
     struct world w;
     begin(&w, 0);
     w.options.has_gpus = true;

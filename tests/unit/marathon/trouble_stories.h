@@ -82,7 +82,12 @@ static inline bool is_command(const struct world_task *task, const char *command
 static inline void play(struct world *w, unsigned seconds)
 {
     for (; seconds > 0; seconds--) {
-        world_turn(w, 10);
+        for (int turn = 0; turn < 10; turn++) {
+            world_turn(w, 1);
+            for (size_t i = 0; is_slow && i < w->task_count; i++) // before its first check
+                if (ages[i] == 0 && world_variable(&w->tasks[i], "NEW") != NULL)
+                    w->tasks[i].bad_path = "/up";
+        }
         for (size_t i = 0; i < w->task_count; i++) {
             struct world_task *task = &w->tasks[i];
             if (task->is_over || task->state != TASK(RUNNING))

@@ -39,6 +39,7 @@ struct world_task {
     float cpu_seconds, mem_mb; // that it has used; 0: not measured
     const char *order;         // the last message to its executor; NULL: none
     const char *digest;        // of its image, which its agent reports; NULL: none
+    const char *image_volumes; // likewise
     bool has_image_check;      // likewise
     bool is_sick;              // never healthy, by its executor
     const char *bad_path;      // health checks of the service fail there; "" stands for TCP

@@ -159,14 +159,21 @@ static void send_status(struct world *w, const struct world_task *task, const ch
         update.used_mem_mb = task->mem_mb;
     }
     Mesos__V1__Label digest = MESOS__V1__LABEL__INIT, check = MESOS__V1__LABEL__INIT;
-    Mesos__V1__Label *both[] = {&digest, &check};
+    Mesos__V1__Label volumes = MESOS__V1__LABEL__INIT;
+    Mesos__V1__Label *all[3] = {&digest};
     Mesos__V1__Labels labels = MESOS__V1__LABELS__INIT;
     if (task != NULL && task->digest != NULL) {
         digest.key = (char *)(uintptr_t)IMAGE_DIGEST_LABEL;
         digest.value = (char *)(uintptr_t)task->digest;
         check.key = check.value = (char *)(uintptr_t)IMAGE_CHECK_LABEL;
-        labels.labels = both;
-        labels.n_labels = 1U + task->has_image_check;
+        volumes.key = (char *)(uintptr_t)IMAGE_VOLUMES_LABEL;
+        volumes.value = (char *)(uintptr_t)task->image_volumes;
+        labels.labels = all;
+        labels.n_labels = 1;
+        if (task->has_image_check)
+            all[labels.n_labels++] = &check;
+        if (task->image_volumes != NULL)
+            all[labels.n_labels++] = &volumes;
         status.labels = &labels;
     }
     if (task != NULL && task->message != NULL && state == TASK(STAGING) && !w->is_answering)
@@ -464,6 +471,14 @@ void master_offer(struct world *w)
         send(w, &event, EVENT(OFFERS));
 }
 
+// Whether it pulls in place of its program. The small tasks of updates and lookups wait for the
+// test.
+static bool is_first_pull(const struct world_task *task)
+{
+    return WIRE_GET(WIRE_GET(task->info->container, oci), only_pulls) &&
+           !text_is_equal(world_variable(task, "MARATHON_APP_RESOURCE_CPUS"), "0.01");
+}
+
 void master_move_tasks(struct world *w)
 {
     for (size_t i = 0; i < w->task_count; i++) {
@@ -475,6 +490,11 @@ void master_move_tasks(struct world *w)
         } else if (task->order == NULL && world_variable(task, "MESOS_START_ON") != NULL) {
             if (task->state == TASK(STAGING) && !w->holds_tasks && !task->is_sick)
                 send_status(w, task, task->id, task->state = TASK(STARTING), NULL);
+        } else if (is_first_pull(task) && !w->holds_tasks) {
+            const char *pin = strchr(task->info->container->mesos->image->docker->name, '@');
+            if (task->digest == NULL)
+                task->digest = pin != NULL ? pin + 1 : arena_printf(w->arena, "sha256:%064d", 0);
+            finish(w, task, TASK(FINISHED));
         } else if (task->state != TASK(RUNNING) && !w->holds_tasks) {
             bool is_healthy = !task->is_sick;
             task->state = TASK(RUNNING);

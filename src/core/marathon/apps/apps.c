@@ -30,6 +30,7 @@ static void free_deployed(struct app *app)
     schedule_clear(&own->timetable);
     mem_free(own->lookup.image);
     mem_free(own->lookup.failure);
+    mem_free(own->pulled_on);
     mem_free(own->unknown);
     mem_free(own->undone);
     mem_free(own);

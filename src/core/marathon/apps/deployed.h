@@ -66,6 +66,8 @@ struct deployed {
     int64_t owed_since;    // monotonic: since when a daemon's instances wait for their agents; or 0
     int64_t crowded_since; // monotonic: since when only its old instances are in the way; or 0
     int64_t pulled;        // the `configured_at` that needs no pull any more (prepull.h); or 0
+    char *pulled_on;       // the agent whose pull has just made way for the program; or NULL
+    int64_t pulled_at;     // monotonic: the end of that pull
     char *unknown;         // the unknown fields of its last request, as a JSON list; NULL: none
     char *undone; // what the service has undone or held back since the last change; NULL: nothing
     struct watch watch;

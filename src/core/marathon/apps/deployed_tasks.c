@@ -73,6 +73,8 @@ static size_t place(struct app *app, const struct version *version, struct share
 {
     struct placing p;
     begin(&p, app, version);
+    if (version == &app->current)
+        p.agent_id = prepull_find_agent(&p);
     if (shares.is_short && version->spec.volume_count > 0)
         match_volumes(&p);
     size_t count = version == &app->current ? shares.current : shares.former;
@@ -98,6 +100,10 @@ size_t deployed_place(struct app *app, size_t *room)
     prepull_place(app);
     if (app->scheduled_count == 0)
         return 0;
+    if (image_volumes_are_missing(app)) {
+        app_touch(app); // prepull_settle adds them
+        return 0;
+    }
     const struct shares shares = former_share_out(app);
     if (shares.former == 0)
         return place(app, &app->current, shares, room);
@@ -130,8 +136,7 @@ void deployed_complete_task(const struct launch *launch, Mesos__V1__TaskInfo *ta
                             struct arena *arena)
 {
     task_add_shell_variables(launch, task, arena);
-    if (image_volumes_are_needed(launch->instance->app, launch->version))
-        WIRE_SET(task->container->oci, needs_volumes, true);
+    prepull_complete_task(launch, task);
 }
 
 // Warns when a stand-in takes the app's published ports to another node.
@@ -287,7 +292,7 @@ void deployed_lose_task(struct instance *i)
     instance_start_again(i);
 }
 
-// The image need not have `true`, so only its digest tells of success.
+// The image need not have `true`, so only its agent's report tells of success.
 static void end_pull(struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     struct deployed *own = deployed(i->app);
@@ -298,24 +303,28 @@ static void end_pull(struct instance *i, const Mesos__V1__TaskStatus *status)
             doc_filled(status->message) != NULL ? status->message : task_state_name(status->state));
     } else if (i->has_image && !instance_is_outdated(i)) {
         own->pulled = i->configured_at;
+        mem_free(own->pulled_on);
+        own->pulled_on = i->is_stopping ? NULL : mem_strdup(i->agent_id);
+        own->pulled_at = i->marathon->now.mono;
     } else if (!instance_is_outdated(i) && is_apps_fault(i, status)) {
         note_failure(i, status);
         watch_note_failure(i, status);
         app_delay(i->app);
     }
-    status_note_end(i, status);
-    instance_remove(i->marathon, i);
+    if (i->is_stopping)
+        status_note_end(i, status);
+    else // a pull does not show that its node can run a program
+        status_note_blameless_end(i, status);
+    if (app_is_scheduled(i->app) && !i->is_stopping)
+        instance_start_again(i); // its run is still due
+    else
+        retire(i);
 }
 
 void deployed_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
 {
-    if (i->only_pulls) {
+    if (i->only_pulls && (i->is_stopping || i->has_image)) {
         end_pull(i, status);
-        return;
-    }
-    if (image_volumes_take_end(i, status)) {
-        status_note_blameless_end(i, status);
-        instance_start_again(i);
         return;
     }
     struct marathon *m = i->marathon;

@@ -13,9 +13,8 @@
 #include "marathon/definition/rollout.h"
 #include "marathon/definition/runtime.h"
 #include "marathon/definition/volume.h"
-#include "marathon/instances/outcome.h"
+#include "marathon/instances/digests.h"
 #include "marathon/volumes/volume.h"
-#include "model/image_report.h"
 #include "model/project.h"
 #include "model/volume_path.h"
 
@@ -60,12 +59,26 @@ static bool may_have_replicas(const Marathon__App *app)
 }
 
 // Not for replicas, which would share the volumes, nor without a role, which volumes need.
-bool image_volumes_are_needed(const struct app *app, const struct version *version)
+static bool are_needed(const struct app *app)
 {
-    const Marathon__App *definition = version->definition;
-    if (!wants_volumes(definition) || definition->instances != 1 || may_have_replicas(definition))
+    const Marathon__App *definition = app->current.definition;
+    return wants_volumes(definition) && definition->instances == 1 &&
+           !may_have_replicas(definition) && strcmp(app->marathon->options.role, "*") != 0;
+}
+
+bool image_volumes_are_unknown(const struct app *app)
+{
+    return are_needed(app) && app_find_current_volumes(app) == NULL;
+}
+
+bool image_volumes_are_missing(const struct app *app)
+{
+    const Marathon__App *definition = app->current.definition;
+    if (!are_needed(app) || definition->container->n_volumes >= VOLUMES_MAX)
         return false;
-    return version == &app->current && strcmp(app->marathon->options.role, "*") != 0;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    return image_volumes_find_unmounted(arena, definition, app_find_current_volumes(app))->count >
+           0;
 }
 
 // Returns "ann.shop_db-1f3a9c07" for the app /ann/shop/db. An app finds its data by this name, so
@@ -107,24 +120,19 @@ static void add_volume(struct arena *arena, Marathon__App *app, const char *path
     shape_complete(arena, &shape_app, app);
 }
 
-bool image_volumes_take_end(const struct instance *i, const Mesos__V1__TaskStatus *status)
+void image_volumes_add(struct app *app)
 {
-    struct app *app = i->app;
-    if (!status_has_reason(status, REASON(CONTAINER_LAUNCH_FAILED)) || i->is_stopping ||
-        instance_is_outdated(i) || !image_volumes_are_needed(app, &app->current))
-        return false;
+    if (!image_volumes_are_missing(app))
+        return;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     Marathon__App *next = definition_copy(arena, app->current.definition);
-    const char *lines = image_report_label(status, IMAGE_VOLUMES_LABEL);
+    const char *lines = app_find_current_volumes(app);
     JSON_TREE_FOREACH (image_volumes_find_unmounted(arena, next, lines), path)
         add_volume(arena, next, path->text,
                    make_name(arena, next->id, definition_user(next), path->text));
-    if (next->container->n_volumes == app->current.definition->container->n_volumes)
-        return false;
     log_info("App %s gets a named volume for each VOLUME of its image", app->id);
     deployed_define(app, next);
     marathon_keep(app->marathon, &stored_app, app->id);
-    return true;
 }
 
 void image_volumes_inherit(struct arena *arena, const struct app *app, Marathon__App *next)

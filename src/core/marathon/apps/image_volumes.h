@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Named volumes for the VOLUMEs of an image, unless `autoVolume` is off. Only an agent reads the
-// image. It refuses to start a task that lacks such a volume, and names the paths. The service then
-// adds the volumes to the definition, in place, and launches the instance again.
+// image, so a pull (prepull.h) tells their paths. The service then adds the volumes to the
+// definition, in place, before it launches the program.
 //
 // Later definitions inherit these entries, as a container of Docker Compose inherits its
 // predecessor's anonymous volumes.
@@ -14,10 +14,11 @@
 // Lists the paths that would lose their data. `lines` is an IMAGE_VOLUMES_LABEL, or NULL.
 struct json_tree *image_volumes_find_unmounted(struct arena *arena, const Marathon__App *app,
                                                const char *lines);
-// Whether the agent must refuse a task of this version that lacks a volume.
-bool image_volumes_are_needed(const struct app *app, const struct version *version);
-// Returns whether the task has ended for that reason. The volumes have then been added.
-bool image_volumes_take_end(const struct instance *i, const Mesos__V1__TaskStatus *status);
+// Whether the current definition may not start before its image's VOLUMEs are known.
+bool image_volumes_are_unknown(const struct app *app);
+// Whether they are known, and the definition still lacks a volume for one of them.
+bool image_volumes_are_missing(const struct app *app);
+void image_volumes_add(struct app *app); // those that are missing
 // Gives the app's next definition the volumes that were added to its current one.
 void image_volumes_inherit(struct arena *arena, const struct app *app, Marathon__App *next);
 // Finds the volumes that earlier apps of this id have left, if `next` wants such volumes. Adds each

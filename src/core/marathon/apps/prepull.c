@@ -4,12 +4,14 @@
 
 #include "base/log.h"
 #include "marathon/apps/former.h"
+#include "marathon/apps/image_volumes.h"
 #include "marathon/definition/maker.h"
 #include "marathon/definition/runtime.h"
 #include "marathon/instances/digests.h"
 #include "marathon/instances/holding.h"
 #include "marathon/instances/queue.h"
 #include "marathon/placement/placing.h"
+#include "marathon/scheduler/launch.h"
 #include "model/resources.h"
 
 #define TASK_CPUS 0.01
@@ -66,7 +68,7 @@ static bool needs_pull(const struct app *app)
 static bool is_pulling(const struct app *app)
 {
     LIST_FOREACH (&app->instances, struct instance, in_app, i)
-        if (i->only_pulls && !i->is_killing && !instance_is_outdated(i))
+        if (i->only_pulls && i->is_stopping && !i->is_killing && !instance_is_outdated(i))
             return true;
     return false;
 }
@@ -151,9 +153,11 @@ static bool await_offer(struct app *app)
 bool prepull_settle(struct app *app)
 {
     struct marathon *m = app->marathon;
+    if (app->scheduled_count > 0)
+        image_volumes_add(app);
     if (app->stopping_count > 0) {
         LIST_FOREACH (&app->instances, struct instance, in_app, i)
-            if (i->only_pulls && !is_looking_up(i) &&
+            if (i->only_pulls && i->is_stopping && !is_looking_up(i) &&
                 (deployed(app)->plan != PLAN_RESTART || instance_is_outdated(i)))
                 instance_kill(m, i, true);
         if (is_pulling(app))
@@ -172,6 +176,39 @@ bool prepull_settle(struct app *app)
 
 // ---- the task ----
 
+// An agent of release 0.6.0 ignores `only_pulls`, so the task has no program, checks or names.
+void prepull_complete_task(const struct launch *launch, Mesos__V1__TaskInfo *task)
+{
+    struct instance *i = launch->instance;
+    const struct app *app = i->app;
+    i->only_pulls =
+        i->is_stopping || (launch->version == &app->current && image_volumes_are_unknown(app));
+    if (!i->only_pulls)
+        return;
+    WIRE_SET(task->container->oci, only_pulls, true);
+    WIRE_SET(task->command, shell, false);
+    task->command->value = TEXT("true");
+    WIRE_CLEAR(task->command, arguments);
+    WIRE_CLEAR(task->command, uris);
+    task->health_check = NULL;
+    task->check = NULL;
+    WIRE_FOREACH (task->container, network_infos, network)
+        WIRE_CLEAR(network, groups);
+}
+
+const char *prepull_find_agent(struct placing *p)
+{
+    const struct deployed *own = deployed(p->app);
+    int64_t until = own->pulled_at + OWN_NODE_MS * NS_PER_MS;
+    if (own->pulled_on == NULL || p->marathon->now.mono >= until)
+        return NULL;
+    LIST_FOREACH (offers_of_round(p->marathon), struct offer, link, o)
+        if (strcmp(o->offer->agent_id->value, own->pulled_on) == 0)
+            return placing_may_take(p, o) && placing_look(p, o) == WHY_NOT ? own->pulled_on : NULL;
+    app_wake(p->app, until);
+    return own->pulled_on;
+}
+
 // For a lookup, the agent may not fall back on its own copy of the image.
 static void define_task(const struct app *of, int64_t configured_at, struct version *ret_version)
 {
@@ -188,8 +225,6 @@ static void define_task(const struct app *of, int64_t configured_at, struct vers
     if (configured_at != next->configured_at && deployed(of)->lookup.image != NULL)
         docker.image = deployed(of)->lookup.image;
     container.docker = &docker;
-    container.entrypoint = (char *[]){TEXT("true")};
-    container.n_entrypoint = 1;
     Marathon__App task = MARATHON__APP__INIT;
     task.id = app->id;
     task.user = app->user;

@@ -24,3 +24,11 @@ void app_health_verify(struct problems *p, const Marathon__App *app, const struc
 void pod_health_verify(struct problems *p, const Marathon__PodContainer *container,
                        const struct place *at);
 const char *pod_health_endpoint(const Marathon__PodContainer *container); // "": none is checked
+
+// Returns when the extra checks of a starting instance begin, for a health check with this
+// `delaySeconds`. Stored definitions have the default, so only a longer delay postpones them.
+static inline int64_t health_start_delay_seconds(int64_t delay_seconds)
+{
+    const Marathon__HealthCheck defaults = MARATHON__HEALTH_CHECK__INIT;
+    return delay_seconds > defaults.delay_seconds ? delay_seconds : 0;
+}

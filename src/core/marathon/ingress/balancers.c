@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The exchange with a balancer: it reports what it serves, and learns what it must serve.
+//
+// An instance that is to be killed *drains* first. The responses name it, and each balancer then
+// reports whether it still has requests there. The kill follows when none has.
 
 #include "auth/roster_address.h"
 #include "marathon/agents/nodes.h"
@@ -8,6 +11,11 @@
 #include "marathon/state/rest.h"
 
 #define SILENCE_NS (45 * NS_PER_S) // a balancer reports every ten seconds
+
+enum {
+    DRAIN_UNCONFIRMED_MS = 3000, // for a balancer that does not tell
+    DRAIN_MAX_MS = 60000,        // an open WebSocket looks like an open request
+};
 
 // ---- reports ----
 
@@ -25,6 +33,7 @@ static void free_balancer(struct balancer *b)
     if (b == NULL)
         return;
     map_free(&b->hosts);
+    map_free(&b->draining);
     arena_free(b->arena);
 }
 
@@ -59,6 +68,13 @@ struct balancer *balancers_take_report(struct marathon *m, const char *task_id, 
         if (told->key != NULL && map_has(&m->ingress->hosts, told->key))
             map_put(&b->hosts, told->key, json_tree_copy(arena, told));
     free_balancer(map_put(&m->ingress->balancers, task_id, b));
+    JSON_TREE_FOREACH (json_tree_get(report, "draining"), told) {
+        struct instance *i = told->key != NULL ? map_get(instances_all(m), told->key) : NULL;
+        if (i == NULL || !i->is_draining)
+            continue;
+        map_put(&b->draining, i->id, json_tree_copy(arena, told));
+        instance_review_drain(i);
+    }
     orders_take_outcome(m, json_tree_get(report, "outcome"));
     const char *key = doc_filled(json_tree_text(report, "accountKey"));
     if (key != NULL && m->ingress->account_key == NULL) {
@@ -66,6 +82,40 @@ struct balancer *balancers_take_report(struct marathon *m, const char *task_id, 
         marathon_keep(m, &stored_ingress_account, "");
     }
     return b;
+}
+
+// ---- draining ----
+
+// A balancer that serves only labels sends no reports.
+static bool has_labels(const Marathon__App *definition)
+{
+    WIRE_FOREACH (definition, labels, label)
+        if (text_starts_with(label->key, "HAPROXY_"))
+            return true;
+    return false;
+}
+
+int64_t ingress_find_drain_ms(const struct instance *i)
+{
+    const struct ingress *ingress = i->marathon->ingress;
+    const Marathon__App *definition = i->app->current.definition;
+    bool is_busy = false, is_unconfirmed = has_labels(definition);
+    MAP_FOREACH (&ingress->installed, entry) {
+        LIST_FOREACH (&((struct app *)entry->value)->instances, struct instance, in_app, one) {
+            if (one->state < INSTANCE_RUNNING)
+                continue;
+            AUTO_BUF struct buf id = BUF_INIT;
+            instance_put_task_id(one, &id);
+            const struct balancer *b = map_get(&ingress->balancers, id.data);
+            const struct json_tree *told = b != NULL ? map_get(&b->draining, i->id) : NULL;
+            is_unconfirmed |= told == NULL;
+            is_busy |= told != NULL && text_is_equal(told->text, "true");
+        }
+    }
+    int64_t grace_ms = definition->task_kill_grace_period_seconds * 1000;
+    if (is_busy && grace_ms > DRAIN_UNCONFIRMED_MS)
+        return grace_ms < DRAIN_MAX_MS ? grace_ms : DRAIN_MAX_MS;
+    return is_busy || is_unconfirmed ? DRAIN_UNCONFIRMED_MS : 0;
 }
 
 // ---- the response ----
@@ -167,6 +217,7 @@ void ingress_exchange(struct marathon *m, const char *task_id, const char *prefi
         i != NULL ? balancers_take_report(m, task_id, instance_node_name(i), report) : NULL;
     answer_open(answer, 200, &w);
     endpoints_put_labelled(m, prefix, &w);
+    endpoints_put_draining(m, &w);
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct routing r = {arena, .shares_backends = json_tree_is_true(report, "sharesBackends")};
     DOC_OPEN_ARRAY(&w, "hosts");

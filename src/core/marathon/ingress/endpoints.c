@@ -156,6 +156,20 @@ void endpoints_put_tasks(struct routing *r, const struct host_route *served, str
     json_array_close(w);
 }
 
+void endpoints_put_draining(const struct marathon *m, struct json_writer *w)
+{
+    DOC_OPEN_ARRAY(w, "draining");
+    MAP_FOREACH (m->ingress->apps, entry) {
+        struct app *app = entry->value;
+        if (app->stopping_count == 0)
+            continue;
+        LIST_FOREACH (&app->instances, struct instance, in_app, i)
+            if (i->is_draining)
+                json_string(w, i->id);
+    }
+    json_array_close(w);
+}
+
 // ---- labels ----
 
 static void show_endpoints(const struct instance *i, struct json_writer *w)

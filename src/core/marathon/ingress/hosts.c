@@ -104,8 +104,6 @@ struct host_route *host_list_routes(const struct host *host, struct arena *arena
 void ingress_wake_balancers(struct marathon *m)
 {
     struct event e;
-    if (m->ingress->balancers.count == 0)
-        return;
     event_open(m, &e, INGRESS_EVENT);
     event_close(&e);
 }
@@ -113,7 +111,8 @@ void ingress_wake_balancers(struct marathon *m)
 void host_keep(struct marathon *m, const struct host *host)
 {
     marathon_keep(m, &stored_ingress_host, host->name);
-    ingress_wake_balancers(m);
+    if (m->ingress->balancers.count > 0)
+        ingress_wake_balancers(m);
 }
 
 static struct host *add_host(struct marathon *m, const char *name, const char *owner)

@@ -8,6 +8,7 @@
 #include "marathon/state/stored.h"
 
 struct findings;
+struct instance;
 struct rest_call;
 
 void ingress_begin(struct marathon *m, const struct map *apps); // id -> struct app; borrowed
@@ -25,6 +26,9 @@ bool ingress_check_domains(struct rest_call *c, const Marathon__App *definition,
 bool ingress_is_concerned(const struct marathon *m, const Marathon__App *definition);
 // Call after apps were loaded, and after such a definition has come or gone.
 void ingress_follow_apps(struct marathon *m);
+
+void ingress_wake_balancers(struct marathon *m);
+int64_t ingress_find_drain_ms(const struct instance *i); // for struct instance_listener
 
 void ingress_show_app(const struct app *app, struct json_writer *w); // its `ingressState`, if any
 bool ingress_find_troubles(struct findings *f);                      // a findings_fn

@@ -38,6 +38,7 @@ struct balancer {
     int64_t heard_at;     // monotonic
     struct arena *arena;  // of all its parts
     struct map hosts;     // name -> struct json_tree: its report about that host
+    struct map draining;  // an instance's id -> struct json_tree: whether it has open requests
     const char *ordering; // the name of a host; "": none
     bool can_order;
     bool knows_route_settings; // wildcards, timeouts, sticky sessions and redirects
@@ -71,7 +72,6 @@ bool host_is_dashboard(const struct host *host);
 void host_give(struct marathon *m, const char *name, const char *owner);
 void host_remove(struct marathon *m, struct host *host);
 void host_keep(struct marathon *m, const struct host *host); // and tells the balancers
-void ingress_wake_balancers(struct marathon *m);
 
 struct host_route {
     const struct app *app;
@@ -95,6 +95,7 @@ void balancers_free(struct marathon *m);
 
 // ---- endpoints.c: they write keys and their values ----
 void endpoints_put_labelled(const struct marathon *m, const char *prefix, struct json_writer *w);
+void endpoints_put_draining(const struct marathon *m, struct json_writer *w);
 // What one response has worked out for its routes. The caller frees the maps.
 struct routing {
     struct arena *arena;

@@ -16,7 +16,7 @@ enum { PROGRESS_SIZE_MAX = 400 };
 struct resolved_tag {
     int64_t configured_at;
     char digest[IMAGE_DIGEST_SIZE];
-    char *volumes; // IMAGE_VOLUMES_LABEL, not for jobs; may be NULL
+    char *volumes; // IMAGE_VOLUMES_LABEL, not for jobs; NULL: not known
 };
 
 // ---- an app's digests ----
@@ -42,6 +42,15 @@ const char *app_image_volumes(const struct app *app)
         if (app_version_find(app, app->digests[at].configured_at) != NULL) // and not a lookup
             tag = &app->digests[at];
     return tag != NULL ? tag->volumes : NULL;
+}
+
+const char *app_find_current_volumes(const struct app *app)
+{
+    const char *digest = app_digest(app, app->current.configured_at);
+    for (size_t at = 0; digest != NULL && at < app->digest_count; at++)
+        if (app->digests[at].volumes != NULL && strcmp(app->digests[at].digest, digest) == 0)
+            return app->digests[at].volumes;
+    return NULL;
 }
 
 // Returns whether they are new. `volumes` may be NULL.
@@ -180,7 +189,8 @@ bool instance_take_image(struct instance *i, const Mesos__V1__TaskStatus *status
         queue_want_offers(i->marathon); // the others need not wait for it any more
     if (!image_is_digest(told) || i->is_reclaimed)
         return false;
-    i->has_image = true;
+    bool is_pulled = status->state != TASK(STAGING) || doc_filled(status->message) == NULL;
+    i->has_image |= is_pulled;
     if (known == NULL) {
         app_set_digest(app, i->configured_at, told);
         if (app->owner->note_digest != NULL)
@@ -188,8 +198,8 @@ bool instance_take_image(struct instance *i, const Mesos__V1__TaskStatus *status
         queue_want_offers(i->marathon);
     }
     if (known == NULL || strcmp(told, known) == 0) {
-        if (app->owner->has_replicas &&
-            note_volumes(app, i->configured_at, image_report_label(status, IMAGE_VOLUMES_LABEL)))
+        const char *volumes = image_report_label(status, IMAGE_VOLUMES_LABEL) ?: "";
+        if (is_pulled && app->owner->has_replicas && note_volumes(app, i->configured_at, volumes))
             marathon_keep(app->marathon, &stored_digests, app->id);
         return false;
     }

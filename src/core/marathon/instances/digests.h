@@ -18,6 +18,8 @@ void app_set_digest(struct app *app, int64_t configured_at, const char *digest);
 void app_load_digest(struct app *app, int64_t configured_at, const char *digest); // stores nothing
 // Returns the IMAGE_VOLUMES_LABEL of the newest image that is known, or NULL.
 const char *app_image_volumes(const struct app *app);
+// The same for the current configuration's digest. It is "" for an image without a VOLUME.
+const char *app_find_current_volumes(const struct app *app);
 void digests_free(struct app *app);
 
 // Whether the version's image has a tag, which no agent has resolved yet.

@@ -4,6 +4,9 @@
 // have several. The task's executor runs at most one check of the other protocols (task_checks.c).
 // An instance is healthy when all its checks pass.
 //
+// Until its first success, a check has extra probes between the regular probes, at least one each
+// second. Their failures do not count.
+//
 // A task has the checks of the definition that it was launched with. After a restart of the
 // service, the stored results (health_store.c) are shown until the checks have run again.
 //
@@ -39,6 +42,7 @@ struct health_check {
     int32_t container_port; // of the port `index`
     bool is_ipv6;
     int64_t delay_ns, interval_ns, timeout_ns;
+    int64_t start_delay_ns; // of the extra probes
     int64_t grace_ms;
     int64_t failures_max; // in a row; 0: failures never kill the task
     const char *shown;    // as JSON, for events
@@ -50,6 +54,7 @@ struct check_state {
     struct timer timer; // for the next probe, if the service runs the check
     bool is_asked;      // a probe is in flight
     int64_t asked_at;   // monotonic: when the last one was sent
+    int64_t regular_at; // monotonic: a probe that is sent earlier is an extra probe
     char *unanswered;   // why it has no answer, while the agent is asked about a pause; or NULL
     int64_t paused_ms;  // is added to the grace period
     bool is_unheard;    // the task predates our start, and has no result yet
@@ -90,6 +95,7 @@ static void read_check(struct health_plan *plan, const Marathon__App *app,
         .container_port = is_mapping ? app->container->port_mappings[index]->container_port : 0,
         .is_ipv6 = strcmp(from->ip_protocol, "IPv6") == 0,
         .delay_ns = time_from_s(from->delay_seconds),
+        .start_delay_ns = time_from_s(health_start_delay_seconds(from->delay_seconds)),
         .interval_ns = time_from_s(from->interval_seconds),
         .timeout_ns = time_from_s(from->timeout_seconds),
         .grace_ms = from->grace_period_seconds * 1000,
@@ -130,6 +136,18 @@ struct health_plan *health_plan_drop(struct health_plan *plan)
 // ---- an instance's checks ----
 
 static void on_timer(struct timer *timer, struct instant now);
+
+// Sets the timer to the regular probe, or to an extra probe after `pause_ns` if that comes first.
+static void await_probe(struct check_state *state, int64_t pause_ns)
+{
+    struct instance *i = state->instance;
+    struct marathon *m = i->marathon;
+    int64_t age_ns = marathon_age_ms(m, &i->started_at) * NS_PER_MS;
+    int64_t delay_ns = i->plan->checks[state - i->checks].start_delay_ns - age_ns;
+    int64_t extra_at = time_add(m->now.mono, delay_ns > pause_ns ? delay_ns : pause_ns);
+    timer_set(&m->timers, &state->timer,
+              extra_at < state->regular_at ? extra_at : state->regular_at);
+}
 
 static void take_plan(struct instance *i, struct health_plan *plan)
 {
@@ -290,8 +308,9 @@ void health_set_result(struct instance *i, size_t at, const struct check_result 
     i->health = find_health(i);
     // The former leader may have been cut off from the task, so a bad result is checked early.
     if (result->health == HEALTH_BAD && timer_is_set(&state->timer))
-        timer_set(&m->timers, &state->timer,
-                  m->now.mono + (state->timer.deadline - m->now.mono) / 10);
+        state->regular_at = m->now.mono + (state->regular_at - m->now.mono) / 10;
+    if (timer_is_set(&state->timer))
+        await_probe(state, result->health == HEALTH_UNKNOWN ? NS_PER_S : INT64_MAX);
 }
 
 // ---- checks that the executor runs ----
@@ -356,8 +375,8 @@ void health_take_status(struct marathon *m, struct instance *i, const Mesos__V1_
 
 // ---- checks that the service runs ----
 
-// The first probe follows the delay. After a restart of the service, or when many agents return,
-// the probes are spread over one interval.
+// The first regular probe follows the delay. After a restart of the service, or when many agents
+// return, the probes are spread over one interval.
 void health_follow(struct marathon *m, struct instance *i)
 {
     for (size_t at = 0; i->plan != NULL && at < i->plan->count; at++) {
@@ -368,9 +387,11 @@ void health_follow(struct marathon *m, struct instance *i)
         } else if (check->is_ours && !state->is_asked && !timer_is_set(&state->timer)) {
             int64_t age = marathon_age_ms(m, &i->started_at) * NS_PER_MS;
             int64_t after = check->delay_ns > age ? check->delay_ns - age : 0;
-            if (state->is_unheard || state->health != HEALTH_UNKNOWN)
+            bool is_new = !state->is_unheard && state->health == HEALTH_UNKNOWN;
+            if (!is_new)
                 after += (int64_t)prng_below(&m->prng, (uint64_t)check->interval_ns);
-            timer_set(&m->timers, &state->timer, time_add(m->now.mono, after));
+            state->regular_at = time_add(m->now.mono, after);
+            await_probe(state, is_new ? 0 : INT64_MAX);
         }
     }
 }
@@ -470,15 +491,15 @@ static void tell_failure(struct marathon *m, const struct instance *i,
 }
 
 static void take_failure(struct marathon *m, struct instance *i, size_t at, int status,
-                         const char *text)
+                         const char *text, bool is_extra)
 {
     const struct health_check *check = &i->plan->checks[at];
     struct check_state *state = &i->checks[at];
     char cause[64];
     snprintf(cause, sizeof(cause), "The answer had the status %d", status);
     // Until the first success, failures within the grace period do not count.
-    if (state->first_success == 0 &&
-        marathon_age_ms(m, &i->started_at) - state->paused_ms < check->grace_ms) {
+    if (is_extra || (state->first_success == 0 &&
+                     marathon_age_ms(m, &i->started_at) - state->paused_ms < check->grace_ms)) {
         mem_free(state->cause);
         state->cause = mem_strdup(status != 0 ? cause : text);
         state->fails_early = true;
@@ -520,15 +541,22 @@ static void end_probe(struct marathon *m, struct check_state *state, int status,
     // Add jitter, so that the probes of tasks that started together drift apart.
     int64_t interval =
         check->interval_ns - (int64_t)prng_below(&m->prng, (uint64_t)check->interval_ns / 10);
-    timer_set(&m->timers, &state->timer, time_add(m->now.mono, interval));
+    bool is_extra = state->asked_at < state->regular_at;
+    bool has_passed = !was_paused && status >= 200 && status < 400;
+    bool is_starting = !has_passed && !was_paused && state->first_success == 0 &&
+                       state->failures <= check->failures_max;
+    if (!is_extra || !is_starting)
+        state->regular_at = time_add(m->now.mono, interval);
+    int64_t age_ns = marathon_age_ms(m, &i->started_at) * NS_PER_MS;
+    await_probe(state, is_starting ? check_start_pause_ns(age_ns) : INT64_MAX);
     if (was_paused) {
         state->paused_ms += time_add(m->now.mono - state->asked_at, interval) / NS_PER_MS;
-    } else if (status >= 200 && status < 400) {
+    } else if (has_passed) {
         doubt_note_success(i->app);
         note_success(m, state);
         sum_up(m, i);
     } else {
-        take_failure(m, i, at, status, text);
+        take_failure(m, i, at, status, text, is_extra);
     }
 }
 

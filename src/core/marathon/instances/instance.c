@@ -15,7 +15,6 @@
 #include "marathon/instances/queue.h"
 
 #define KILL_AGAIN_NS (30 * NS_PER_S)
-#define DRAIN_NS (3 * NS_PER_S)
 #define APP_TASK "_app" // in a task id; a pod has the container's name there
 
 static void on_timer(struct timer *timer, struct instant now);
@@ -127,6 +126,7 @@ void instance_clear_task(struct instance *i)
     i->awaits_port = i->has_image = false;
     health_clear(i);
     i->is_killing = i->is_unanswered = i->is_reclaimed = i->is_doubted = i->is_silent = false;
+    i->is_draining = false;
     i->killed_at = i->due_at = 0;
     i->staged_at = i->started_at = i->told_start = i->unreachable_at = i->unknown_since = 0;
 }
@@ -377,18 +377,31 @@ static void send_kill(struct marathon *m, const struct instance *i)
 
 // The ingress drops an instance when it is to be killed. If others serve on, the kill waits for
 // that, and for the requests under way.
-static bool is_draining(const struct instance *i)
+static bool needs_drain(const struct instance *i)
 {
     const struct app *app = i->app;
-    int64_t age_ms = marathon_now_ms(i->marathon) - i->killed_at;
     return app->current.definition->n_ingress > 0 && !app->is_removed && i->is_stopping &&
-           i->state == INSTANCE_RUNNING && i->due_at == 0 && age_ms < DRAIN_NS / NS_PER_MS &&
-           app->instance_count > app->stopping_count + app->scheduled_count;
+           i->state == INSTANCE_RUNNING && i->due_at == 0 &&
+           app->instance_count > app->stopping_count + app->scheduled_count &&
+           i->marathon->fleet->listener->find_drain_ms(i) > 0;
+}
+
+static int64_t find_drain_left_ns(struct instance *i)
+{
+    struct marathon *m = i->marathon;
+    int64_t left_ms = m->fleet->listener->find_drain_ms(i) - marathon_age_ms(m, &i->killed_at);
+    return left_ms > 0 ? left_ms * NS_PER_MS : 0;
+}
+
+void instance_review_drain(struct instance *i)
+{
+    instance_set_timer(i->marathon, i);
 }
 
 void instance_kill_again(struct marathon *m, struct instance *i)
 {
     if (i->is_killing && i->state != INSTANCE_SCHEDULED) {
+        i->is_draining = false;
         send_kill(m, i);
         instance_set_timer(m, i);
     }
@@ -419,7 +432,8 @@ void instance_kill(struct marathon *m, struct instance *i, bool for_good)
     i->is_killing = true;
     i->killed_at = marathon_now_ms(m);
     event_instance_changed(m, i, "Killing");
-    if (!is_draining(i))
+    i->is_draining = needs_drain(i);
+    if (!i->is_draining)
         send_kill(m, i);
     instance_set_timer(m, i);
 }
@@ -465,7 +479,7 @@ void instance_set_timer(struct marathon *m, struct instance *i)
             !i->app->owner->has_progress)
             after = limit > since ? limit - since : 0;
     } else if (i->is_killing) {
-        after = is_draining(i) ? DRAIN_NS : KILL_AGAIN_NS;
+        after = i->is_draining ? find_drain_left_ns(i) : KILL_AGAIN_NS;
     } else if (i->state >= INSTANCE_PROVISIONED && i->state <= INSTANCE_STARTING) {
         after = m->options.launch_timeout_ns;
     } else if (i->state == INSTANCE_RUNNING && i->readiness == READINESS_PENDING) {

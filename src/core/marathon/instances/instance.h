@@ -56,6 +56,7 @@ struct instance {
     bool is_stopping;   // it is removed when its task has ended
     bool only_pulls;    // its task only pulls the image (apps/prepull.h)
     bool is_killing;    // the master was asked to end the task
+    bool is_draining;   // but not yet: the load balancers still need it. Not stored
     bool has_ended;     // its task has, and cannot come back
     bool is_torn_down;  // its task is of a framework that we have lost
     bool is_condemned;  // the kill is for failing one of our health checks
@@ -74,7 +75,7 @@ struct instance {
     struct health_plan *plan;   // the checks of that definition; NULL: none
     struct check_state *checks; // one for each of them
     bool has_image_check;       // its only check is the HEALTHCHECK of its image
-    bool has_image;             // its agent has reported its image's digest. Not stored
+    bool has_image;             // its agent has reported that it has the whole image. Not stored
     bool awaits_port;           // its task does not listen yet (model/ready_ports.h)
     enum readiness readiness;
     int probe_status;              // of the last readiness response; 0: none
@@ -146,6 +147,7 @@ void instance_end_task(struct marathon *m, struct instance *i);
 void instance_hurry(struct marathon *m, struct instance *i, int64_t within_ms);
 int64_t instance_kill_end(const struct instance *i); // when a kill's grace period ends, in ms
 void instance_kill_again(struct marathon *m, struct instance *i); // only if a kill is under way
+void instance_review_drain(struct instance *i);                   // after a load balancer's report
 
 // ---- questions ----
 // Returns whether the instance counts towards the app's `instances`.

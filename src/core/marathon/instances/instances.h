@@ -11,6 +11,9 @@ struct instance_listener {
     void (*on_instance_removed)(struct instance *i); // it still has its task's members
     void (*on_app_freed)(struct app *app);           // before its owner hears of that
     void (*on_check_unanswered)(struct marathon *m); // a task has not responded to a health check
+    void (*on_ready)(struct marathon *m); // a readiness check has passed, which has no event
+    // Returns how long after `killed_at` the load balancers may still need the instance.
+    int64_t (*find_drain_ms)(const struct instance *i);
     // A user's apps hold so much more, and keep so much more for missing instances (holding.h).
     void (*on_holding)(struct marathon *m, const char *user, const struct amounts *more_held,
                        const struct amounts *more_kept);

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Readiness checks. During a deployment, a new instance counts as ready only after its check has
-// returned an expected status. The service sends these HTTP requests itself.
+// returned an expected status. The service sends these HTTP requests itself, at once and then at
+// least each second.
 
 #include <string.h>
 
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/health.h"
+#include "model/check_kind.h"
 
 enum { BODY_SIZE_MAX = 16 * 1024 }; // of a preserved response
 
@@ -54,12 +56,17 @@ void readiness_take_answer(struct marathon *m, const char *id, int status, const
     bool is_ready = false;
     WIRE_FOREACH (i->app->current.spec.readiness, http_status_codes_for_ready, one)
         is_ready = is_ready || one == status;
-    if (!is_ready)
+    if (!is_ready) {
+        int64_t pause_ns = check_start_pause_ns(marathon_age_ms(m, &i->started_at) * NS_PER_MS);
+        if (!i->is_killing) // otherwise the timer is that of the kill
+            timer_set(&m->timers, &i->timer, m->now.mono + pause_ns);
         return;
+    }
     i->readiness = READINESS_SHOWN;
     instance_set_timer(m, i);
     instance_keep(i);
     app_touch(i->app);
+    m->fleet->listener->on_ready(m);
 }
 
 void show_readiness(const struct app *app, struct json_writer *w)

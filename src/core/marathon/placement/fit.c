@@ -131,6 +131,8 @@ enum why placing_look(struct placing *p, struct offer *o)
 
 bool placing_may_take(const struct placing *p, struct offer *o)
 {
+    if (p->agent_id != NULL && strcmp(o->offer->agent_id->value, p->agent_id) != 0)
+        return false;
     return !o->is_claimed && (!p->app->owner->is_planned || pack_may_fit(p, o));
 }
 

@@ -26,6 +26,7 @@ struct placing {
     struct map counts;     // agent id -> the version's instances there, when the placing began
     size_t spread_level, spread_room; // spread.c caches the room below that count on other nodes
     bool creates_volumes;
+    const char *agent_id;  // the only agent to choose; the owner may set it. NULL: any
     bool asks_readiness;   // new tasks must pass their readiness check; the owner may set it
     bool may_allow_again;  // GROUP_BY may later allow an agent that it has refused
     bool is_refused;       // a launch was too large, and the next would be too

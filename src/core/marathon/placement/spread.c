@@ -115,7 +115,8 @@ bool spread_refuses(struct placing *p, const struct offer *o)
 {
     struct app *app = p->app;
     int64_t now = p->marathon->now.mono;
-    if (!app->owner->has_replicas || app->instance_count > PLACING_CROWD || !may_pile(p, o))
+    if (!app->owner->has_replicas || app->instance_count > PLACING_CROWD || p->agent_id != NULL ||
+        !may_pile(p, o))
         return false;
     bool is_new_wait = app->spread_until == 0 || now >= app->spread_until + PAUSE_NS;
     if (!is_new_wait && now >= app->spread_until)

@@ -8,7 +8,7 @@
 
 // An instance that has been placed, and the version that its task gets.
 struct launch {
-    const struct instance *instance;
+    struct instance *instance;
     const struct version *version;
 };
 

@@ -582,7 +582,8 @@ void status_reconcile(struct marathon *m)
     if (!m->listing->awaits_first)
         ask_unanswered(m, ASK_FIRST_NS);
     MAP_FOREACH (&m->fleet->instances, entry)
-        instance_kill_again(m, entry->value);
+        if (!((const struct instance *)entry->value)->is_draining)
+            instance_kill_again(m, entry->value);
 }
 
 void status_ask_unanswered(struct marathon *m)

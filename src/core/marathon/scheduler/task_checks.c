@@ -26,6 +26,7 @@ static Mesos__V1__HealthCheck *make_health_check(int64_t delay, int64_t interval
     Mesos__V1__HealthCheck *check =
         WIRE_NEW(arena, Mesos__V1__HealthCheck, mesos__v1__health_check);
     WIRE_SET(check, delay_seconds, (double)delay);
+    WIRE_SET(check, meseta_start_delay_seconds, (double)health_start_delay_seconds(delay));
     WIRE_SET(check, interval_seconds, (double)interval);
     WIRE_SET(check, timeout_seconds, (double)timeout);
     WIRE_SET(check, grace_period_seconds, (double)grace);
