@@ -64,6 +64,7 @@ marathon_sources = files(
   'apps/rest_pods.c',
   'apps/rest_rights.c',
   'apps/rest_rollout.c',
+  'apps/rest_schedules.c',
   'apps/rest_tasks.c',
   'apps/schedule.c',
   'apps/service_changes.c',

@@ -120,7 +120,7 @@ def test_a_scheduled_service_and_a_step_follow_the_releases(lab, registry):
     assert "it is stopped" in mesos("app run shop/dump", status=125)
     mesos("volume import --replace ann.shop_data first.tar")
     assert "a volume was replaced" in mesos("app info shop/migrate")
-    deploy(status=3)
+    mesos("app start shop --wait")
     assert "schema 2" in mesos("app run shop/dump", status=3)
 
     deploy(cron="* * * * *")

@@ -27,7 +27,8 @@ static void free_deployed(struct app *app)
     autoscale_end(app);
     move_free(app);
     once_clear(&own->once);
-    schedule_clear(&own->timetable);
+    mem_free(own->timetable.instance_id);
+    mem_free(own->timetable.last_run);
     mem_free(own->lookup.image);
     mem_free(own->lookup.failure);
     mem_free(own->pulled_on);

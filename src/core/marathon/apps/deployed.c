@@ -40,9 +40,17 @@ struct app *deployed_new(struct marathon *m, const char *id)
 
 // ---- changes ----
 
+static bool keeps_schedule(const Marathon__App *former, const Marathon__App *next)
+{
+    const Marathon__AppSchedule *a = WIRE_GET(former, schedule), *b = next->schedule;
+    return a != NULL && b != NULL && next->instances > 0 && strcmp(a->cron, b->cron) == 0 &&
+           strcmp(a->timezone, b->timezone) == 0;
+}
+
 void deployed_define(struct app *app, const Marathon__App *definition)
 {
-    schedule_follow(app, definition);
+    if (!keeps_schedule(app->current.definition, definition))
+        deployed(app)->timetable.due_at = 0;
     app_define(app, definition);
     if (definition->instances > 0)
         deployed(app)->instances_before_stop = 0;

@@ -31,6 +31,39 @@ char *app_store(const struct app *app)
     return buf_take(&text);
 }
 
+static void store_timetable(const struct app *app, struct buf *out)
+{
+    const struct timetable *t = &deployed(app)->timetable;
+    struct json_writer w;
+    if (!app_is_scheduled(app))
+        return;
+    buf_puts(out, ",\"schedule\":");
+    doc_begin(&w, out);
+    JSON_KEY_I64(&w, "due", t->due_at != INT64_MAX ? t->due_at : 0);
+    DOC_KEY_OPTIONAL(&w, "instance", t->instance_id);
+    if (t->last_run != NULL)
+        DOC_KEY_RAW(&w, "last", t->last_run);
+    JSON_KEY_I64(&w, "failures", t->failure_count);
+    JSON_KEY_I64(&w, "failingSince", t->failing_since);
+    JSON_KEY_I64(&w, "failed", t->failed_at);
+    json_object_close(&w);
+}
+
+static void load_timetable(struct timetable *t, const struct json_tree *stored_app_json)
+{
+    const struct json_tree *json = json_tree_get(stored_app_json, "schedule");
+    mem_free(t->instance_id);
+    mem_free(t->last_run);
+    *t = (struct timetable){
+        .due_at = json_tree_integer(json, "due"),
+        .instance_id = mem_strdup(doc_filled(json_tree_text(json, "instance"))),
+        .last_run = doc_print(json_tree_get(json, "last")),
+        .failure_count = json_tree_integer(json, "failures"),
+        .failing_since = json_tree_integer(json, "failingSince"),
+        .failed_at = json_tree_integer(json, "failed"),
+    };
+}
+
 char *app_store_whole(const struct app *app)
 {
     const struct deployed *own = deployed(app);
@@ -52,7 +85,7 @@ char *app_store_whole(const struct app *app)
     if (own->instances_before_stop > 0)
         buf_printf(&whole, ",\"beforeStop\":%lld", (long long)own->instances_before_stop);
     once_store(&own->once, &whole);
-    schedule_store(app, &whole);
+    store_timetable(app, &whole);
     exits_store(app, &whole);
     buf_putc(&whole, '}');
     return buf_take(&whole);
@@ -86,7 +119,7 @@ static int read_app(struct marathon *m, const struct stored_record *record, stru
     own->undone = mem_strdup(doc_filled(json_tree_text(json, "undone")));
     own->instances_before_stop = json_tree_integer(json, "beforeStop");
     once_load(&own->once, json);
-    schedule_load(&own->timetable, json);
+    load_timetable(&own->timetable, json);
     own->exits = exits_load(json);
     steps_read_former(app, json);
     marathon_note_version(m, app->current.time);

@@ -3,8 +3,6 @@
 #include "marathon/apps/schedule.h"
 
 #include "marathon/apps/prepull.h"
-#include "marathon/apps/rest_change.h"
-#include "marathon/apps/rest_rights.h"
 #include "marathon/definition/cron.h"
 #include "marathon/instances/digests.h"
 #include "marathon/instances/outcome.h"
@@ -47,15 +45,6 @@ static int64_t find_unserved(const struct app *app, const struct instance *run)
 {
     int64_t due_at = deployed(app)->timetable.due_at;
     return run != NULL && run->staged_at >= due_at ? find_next(app, run->staged_at) : due_at;
-}
-
-void schedule_follow(struct app *app, const Marathon__App *next)
-{
-    const Marathon__AppSchedule *a = WIRE_GET(app->current.definition, schedule);
-    const Marathon__AppSchedule *b = next->schedule;
-    if (a == NULL || b == NULL || next->instances == 0 || strcmp(a->cron, b->cron) != 0 ||
-        strcmp(a->timezone, b->timezone) != 0)
-        deployed(app)->timetable.due_at = 0;
 }
 
 // ---- runs ----
@@ -132,6 +121,19 @@ void schedule_settle(struct app *app, bool is_its_turn)
         return; // its end touches the app
     int64_t wait_ms = is_due ? HELD_LOOK_MS : t->due_at - now;
     app_wake(app, m->now.mono + (wait_ms < LOOK_AGAIN_MS ? wait_ms : LOOK_AGAIN_MS) * NS_PER_MS);
+}
+
+const char *schedule_run_now(struct app *app)
+{
+    const char *why = !app_is_scheduled(app)             ? "it has no schedule"
+                      : app->current.spec.instances == 0 ? "it is stopped"
+                      : find_launched(app) != NULL       ? "its last run has not ended"
+                                                         : tell_hold(app);
+    if (why == NULL) {
+        set_due(app, marathon_now_ms(app->marathon));
+        app_touch(app);
+    }
+    return why;
 }
 
 bool schedule_is_settled(const struct app *app)
@@ -256,73 +258,4 @@ void schedule_show(const struct app *app, struct json_writer *w)
     if (t->last_run != NULL)
         DOC_KEY_RAW(w, "lastRun", t->last_run);
     json_object_close(w);
-}
-
-// POST /v2/schedules/APP. It needs the rights of a restart.
-void rest_schedules(struct rest_call *c)
-{
-    if (!rest_is(c, "POST")) {
-        rest_refuse_method(c, "POST");
-        return;
-    }
-    struct app *app = rest_find_app(c, c->id);
-    if (app == NULL)
-        return;
-    struct change change = {.id = app->id,
-                            .definition = definition_copy(c->arena, app->current.definition),
-                            .is_restart = true};
-    if (!rights_check_changes(c, &change, 1))
-        return;
-    const char *why = !app_is_scheduled(app)             ? "it has no schedule"
-                      : app->current.spec.instances == 0 ? "it is stopped"
-                      : find_launched(app) != NULL       ? "its last run has not ended"
-                                                         : tell_hold(app);
-    if (why != NULL) {
-        marathon_answer_error(c->answer, 409, "'%s' cannot run now, since %s", app->id, why);
-        return;
-    }
-    set_due(app, marathon_now_ms(c->marathon));
-    app_touch(app);
-    c->answer->status = 204;
-}
-
-// ---- the stored form ----
-
-void schedule_store(const struct app *app, struct buf *out)
-{
-    const struct timetable *t = &deployed(app)->timetable;
-    struct json_writer w;
-    if (!app_is_scheduled(app))
-        return;
-    buf_puts(out, ",\"schedule\":");
-    doc_begin(&w, out);
-    JSON_KEY_I64(&w, "due", t->due_at != NEVER ? t->due_at : 0);
-    DOC_KEY_OPTIONAL(&w, "instance", t->instance_id);
-    if (t->last_run != NULL)
-        DOC_KEY_RAW(&w, "last", t->last_run);
-    JSON_KEY_I64(&w, "failures", t->failure_count);
-    JSON_KEY_I64(&w, "failingSince", t->failing_since);
-    JSON_KEY_I64(&w, "failed", t->failed_at);
-    json_object_close(&w);
-}
-
-void schedule_load(struct timetable *t, const struct json_tree *stored_app_json)
-{
-    const struct json_tree *json = json_tree_get(stored_app_json, "schedule");
-    schedule_clear(t);
-    *t = (struct timetable){
-        .due_at = json_tree_integer(json, "due"),
-        .instance_id = mem_strdup(doc_filled(json_tree_text(json, "instance"))),
-        .last_run = doc_print(json_tree_get(json, "last")),
-        .failure_count = json_tree_integer(json, "failures"),
-        .failing_since = json_tree_integer(json, "failingSince"),
-        .failed_at = json_tree_integer(json, "failed"),
-    };
-}
-
-void schedule_clear(struct timetable *t)
-{
-    mem_free(t->instance_id);
-    mem_free(t->last_run);
-    *t = (struct timetable){0};
 }

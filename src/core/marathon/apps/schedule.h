@@ -17,7 +17,7 @@
 #include "marathon/state/findings.h"
 
 struct timetable {
-    int64_t due_at;        // ms: the first time without an ended run; 0: it has to be found
+    int64_t due_at;        // ms: the first time without an ended run; 0: unknown; INT64_MAX: none
     char *instance_id;     // of the newest run; NULL: there was none
     char *last_run;        // the one that ended last, as JSON; NULL: none
     int64_t failure_count; // in a row
@@ -26,17 +26,11 @@ struct timetable {
     int64_t lookup_at;     // the `configured_at` of its own lookup (prepull.h). Not stored
 };
 
-// Call before the app gets that definition.
-void schedule_follow(struct app *app, const Marathon__App *next);
 // `is_its_turn`: no deployment has yet to come to the app.
 void schedule_settle(struct app *app, bool is_its_turn);
+const char *schedule_run_now(struct app *app); // returns why it cannot, or NULL
 bool schedule_is_settled(const struct app *app);
 // Records the end of a task, and removes its instance. Without a status, the task was lost.
 void schedule_take_end(struct instance *i, const Mesos__V1__TaskStatus *status);
 void schedule_find_troubles(struct findings *f, const struct app *app);
 void schedule_show(const struct app *app, struct json_writer *w); // the member `scheduleState`
-
-// The member "schedule" of a stored app. schedule_store appends it with a comma, if it has one.
-void schedule_store(const struct app *app, struct buf *out);
-void schedule_load(struct timetable *t, const struct json_tree *stored_app_json);
-void schedule_clear(struct timetable *t);

@@ -143,13 +143,12 @@ static int import_growing(struct cli *cli, const struct json_tree *row,
     return r;
 }
 
-// One-time steps run again after the import. A service of 0.6.0 lacks the route.
+// Tells the service, so that the one-time steps that use the volume run again.
 static int announce_import(struct cli *cli, const struct json_tree *row, struct error *err)
 {
     struct volume_change change = {
         .method = "POST", .name = json_tree_text(row, "id"), .verb = "/replace"};
-    int r = cli_volume_change(cli, &change, NULL, err);
-    return r != 0 && cli->status == 404 ? 0 : r;
+    return cli_volume_change(cli, &change, NULL, err);
 }
 
 static int check_flags_of_new(struct cli *cli, const struct json_tree *row, struct error *err)
