@@ -3,6 +3,8 @@
 
 import json
 import os
+import pathlib
+import re
 import subprocess
 
 from harness import BIN
@@ -22,3 +24,16 @@ def test_a_file_is_checked_without_a_cluster(tmp_path):
     refused = check("--override=more.yaml", "-o", "json")
     assert refused.returncode == 2 and json.loads(refused.stdout)["services"]["web"]["image"] == "web:2"
     assert "Error: more.yaml:3: 'privileged'" in refused.stderr and "Error: more.yaml:4: 'pid'" in refused.stderr
+
+
+def test_the_manuals_dump_fits_the_guides_stack(tmp_path):
+    docs = pathlib.Path(__file__).parents[3] / "docs"
+    for page, name in ("services/compose.md", "compose.yaml"), ("services/compose.md", "site.conf"), ("reference/stacks.md", "dump.yaml"):
+        (tmp_path / name).write_text(re.search(rf"^```\w+ {name}\n(.*?)^```", (docs / page).read_text(), re.M | re.S)[1])
+    done = subprocess.run([os.path.join(BIN, "mesos"), "app", "check", "compose.yaml", "--override=dump.yaml", "--apps"],
+                          cwd=tmp_path, env={**os.environ, "HOME": str(tmp_path.parent)}, capture_output=True, text=True, check=True)
+    apps = {app["id"]: app for app in json.loads(done.stdout)["apps"]}
+    assert "dump.yaml" not in done.stderr
+    assert (apps["dump"]["schedule"], apps["dump"]["args"][:2]) == ({"cron": "0 3 * * *"}, ["sh", "-c"])
+    assert apps["dump"]["args"][2].endswith("mv new $(date +%a).dump")
+    assert apps["dump"]["container"]["privateNetworks"][0]["name"] == apps["db"]["container"]["privateNetworks"][0]["name"]
