@@ -113,7 +113,9 @@ static void on_arrival(struct timer *timer, struct instant now)
     const struct agent_host *agent = reach(r, request->node);
     struct book_volume *volume = find_on(r, agent, json_tree_text(body, "id"));
     int status = agent == NULL ? 0 : 404;
-    if (volume != NULL && strcmp(request->path, "/volumes/seal") == 0)
+    if (agent != NULL && text_starts_with(request->path, "/volumes?id="))
+        status = 200;
+    else if (volume != NULL && strcmp(request->path, "/volumes/seal") == 0)
         status = seal(r, volume);
     else if (volume != NULL && strcmp(request->path, "/volumes/unseal") == 0)
         status = unseal(volume);
@@ -146,7 +148,7 @@ void restore_copies_ask(void *ctx, const struct marathon_agent_request *given)
         .id = mem_strdup(given->id),
         .node = mem_strdup(given->node),
         .path = mem_strdup(given->path),
-        .body = mem_strdup(given->body),
+        .body = mem_strdup(given->body ?: "{}"),
     };
     list_append(&r->requests, &request->link);
     after(r->sim, &request->timer, service_spread(r->all, NS_PER_MS, 2 * NS_PER_S));

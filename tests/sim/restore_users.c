@@ -67,6 +67,8 @@ struct reply restore_ask(struct restores *r, const char *method, const char *tar
         .body = json,
         .size = strlen(json),
         .client = "10.0.3.4",
+        // It is not repeated as by the shell, so it takes the measurement of an earlier resize.
+        .waited_ns = text_ends_with(target, "/resize") ? 60 * NS_PER_S : 0,
     };
     struct marathon_answer answer;
     // The shell would hold the request until the list has come. This one may be refused instead.

@@ -474,6 +474,8 @@ void marathon_take_agent_answer(struct marathon *m, const char *id, int status, 
         uploads_take_answer(m, id, status);
     else if (id[0] == PAUSE_REQUEST)
         health_take_pause(m, id + 1, status == 200);
+    else if (id[0] == MEASURE_REQUEST)
+        volumes_take_measurement(m, id + 1, status, body);
     else
         volumes_take_answer(m, id, status, body, now);
 }

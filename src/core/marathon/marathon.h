@@ -43,7 +43,7 @@ struct marathon_probe {
     int64_t timeout_ns;
 };
 
-// A POST with a JSON body to an agent.
+// A POST with a JSON body to an agent, or a GET if `body` is NULL.
 struct marathon_agent_request {
     const char *id; // is passed back to marathon_take_agent_answer
     const char *agent_id, *node;

@@ -264,6 +264,7 @@ marathon_sources = files(
   'volumes/volume_rest.c',
   'volumes/volume_seen.c',
   'volumes/volume_show.c',
+  'volumes/volume_used.c',
 )
 # Compiled in, so that all masters and the static programs have the list.
 public_suffixes = custom_target('public-suffixes', input: ['ingress/embed_suffixes.py', '/usr/share/publicsuffix/public_suffix_list.dat'],

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Sends the core's requests to agents, which seal and copy volumes. They get no password, since
+// Sends the core's requests to agents, which measure and move volumes. They get no password, since
 // anybody may be able to add an agent. In a secure cluster they see a master's key.
 
 #include <string.h>
@@ -72,12 +72,12 @@ void agents_ask(void *ctx, const struct marathon_agent_request *order)
     http_client_expect_agent(request->client, order->node);
     env_timeout_set(server->env, &request->timer, PATIENCE_NS);
     http_client_ask(request->client,
-                    &(struct http_call_options){.method = "POST",
+                    &(struct http_call_options){.method = order->body != NULL ? "POST" : "GET",
                                                 .target = order->path,
                                                 .headers = headers,
                                                 .header_count = ARRAY_COUNT(headers),
                                                 .body = order->body,
-                                                .body_size = strlen(order->body),
+                                                .body_size = strlen(order->body ?: ""),
                                                 .timeout_ns = PATIENCE_NS},
                     &request->answer, on_answered, request);
 }

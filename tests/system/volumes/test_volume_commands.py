@@ -68,7 +68,7 @@ def test_the_life_of_a_named_volume(site):
     assert mesos.rows("volume ls") == [
         {"NAME": "data", "USER": "root", "NODE": "n1", "SIZE": "512MB", "USED": "3MB", "STATE": "ready", "MOUNTED BY": "/db"}]
 
-    mesos.fails("volume resize data 2", FAILED, "holds 3MB")
+    mesos.fails("volume resize data 2", FAILED, "holds 3.0 MB")
     for size, megabytes in ("1GB", 1024), ("100", 100):
         mesos("volume resize data " + size)
         assert site.info("data")["size"] == megabytes

@@ -90,6 +90,28 @@ static void test_jobs_run_where_their_volume_is(void **state)
     finish(&c);
 }
 
+// The shell repeats a request that waits for the agent.
+static void shrink(struct cluster *c, const char *body, int status, const char *words)
+{
+    pass(c, 3);
+    send(c, "POST", "/v2/volumes/data/resize", body, 503, "does not say what it holds");
+    pass(c, 1);
+    send(c, "POST", "/v2/volumes/data/resize", body, status, words);
+}
+
+static void test_a_volume_does_not_shrink_below_what_it_holds(void **)
+{
+    struct cluster c;
+    begin_with_db(&c);
+    shrink(&c, "{'size':2}", 409, "holds 3.0 MB, which is more than 2 MB");
+    c.measure_status = 503;
+    shrink(&c, "{'size':50}", 409, "does not say what it holds");
+    assert_string_equal(list(&c), "data a1 100 ready");
+    c.measure_status = 404; // an agent of Apache Mesos
+    shrink(&c, "{'size':50}", 202, "resizing");
+    finish(&c);
+}
+
 static void test_a_resize_needs_no_restart(void **state)
 {
     (void)state;
@@ -99,7 +121,7 @@ static void test_a_resize_needs_no_restart(void **state)
     send(&c, "POST", "/v2/volumes/data/resize", "{'size':1000}", 202, "resizing");
     pass(&c, 10);
     assert_string_equal(list(&c), "data a1 1000 ready");
-    send(&c, "POST", "/v2/volumes/data/resize", "{'size':10}", 202, "");
+    shrink(&c, "{'size':10}", 202, "");
     pass(&c, 80);
     assert_string_equal(list(&c), "data a1 10 ready");
     AUTO_RESOURCES struct resources *left = resources_unreserved(w->agents[1].left);
@@ -868,6 +890,7 @@ int main(void)
         cmocka_unit_test(test_an_app_starts_when_its_volumes_node_is_connected_again),
         cmocka_unit_test(test_the_first_task_creates_a_volume_where_it_fits),
         cmocka_unit_test(test_jobs_run_where_their_volume_is),
+        cmocka_unit_test(test_a_volume_does_not_shrink_below_what_it_holds),
         cmocka_unit_test(test_a_resize_needs_no_restart),
         cmocka_unit_test(test_a_resize_that_the_master_refuses_ends),
         cmocka_unit_test(test_a_backup_unseals_nothing),

@@ -30,6 +30,7 @@ struct cluster {
     const char *asked[8][3];
     size_t asked_count;
     bool cleans_up_slowly;   // a container has its volume after its task has ended
+    int measure_status;      // that each question what a volume holds gets; 0: 200, with 3 MB
     int copy_status;         // that each copy gets; 0: it goes well
     const char *slow_prefix; // of the ids whose copies do not end; may be NULL
 };
@@ -67,11 +68,13 @@ static inline void on_ask_agent(void *ctx, const struct marathon_agent_request *
     const char **row = c->asked[c->asked_count++];
     row[0] = arena_strdup(c->w.arena, request->id);
     row[1] = arena_strdup(c->w.arena, request->path);
-    row[2] = arena_strdup(c->w.arena, request->body);
+    row[2] = arena_strdup(c->w.arena, request->body ?: "{}");
 }
 
 static inline int answer(struct cluster *c, const char *path, const struct json_tree *body)
 {
+    if (text_starts_with(path, "/volumes?id="))
+        return c->measure_status ?: 200;
     struct directory *d = directory(c, json_tree_text(body, "id"));
     if (strcmp(path, "/volumes/seal") == 0 &&
         (c->cleans_up_slowly || is_mounted(&c->w, json_tree_text(body, "id"))))
@@ -111,7 +114,8 @@ static inline void pass(struct cluster *c, unsigned count)
             marathon_take_agent_answer(
                 w->core, c->asked[i][0],
                 answer(c, c->asked[i][1], doc_parse(w->arena, c->asked[i][2])),
-                "{\"ticket\":\"T\",\"used\":9,\"bytes\":4}", w->now);
+                "{\"ticket\":\"T\",\"used\":9,\"bytes\":4,\"volumes\":[{\"used\":3145728}]}",
+                w->now);
         c->asked_count = 0;
     }
 }

@@ -214,6 +214,9 @@ void volumes_free(struct marathon *m)
     MAP_FOREACH (&all->messages, entry)
         mem_free(entry->value);
     map_free(&all->messages);
+    MAP_FOREACH (&all->measurements, entry)
+        mem_free(entry->value);
+    map_free(&all->measurements);
     map_free(&all->by_name);
     map_free(&all->copies);
     map_free(&all->reservations);

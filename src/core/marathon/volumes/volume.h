@@ -79,6 +79,9 @@ void volumes_resolve(const struct marathon *m, Mesos__V1__TaskInfo *task, struct
 // As `ask_about_pause` of struct instance_listener.
 bool volumes_ask_about_pause(const struct instance *i, const char *id, int64_t since);
 #define PAUSE_REQUEST 'p' // begins the id of that request to an agent
+// Takes an agent's answer to the question what a volume holds.
+void volumes_take_measurement(struct marathon *m, const char *id, int status, const char *body);
+#define MEASURE_REQUEST 'm' // likewise
 
 // ---- the API ----
 void rest_volumes(struct rest_call *c);

@@ -67,6 +67,7 @@ struct volumes {
     struct map copies;       // id -> struct volume_copy
     struct map reservations; // the id in a copy's `reservation` -> how many copies have it
     struct map messages;     // id of an app's own volume -> the last `message` of its record
+    struct map measurements; // id of a copy -> what it holds; see volume_used.c
     uint64_t list_count;     // of the master's lists of agents that were looked at
     int64_t default_size;    // MB, a cache for volumes_choose_size; 0: not known
     uint64_t sized_version;  // the nodes_version of that
@@ -136,6 +137,15 @@ void volumes_unseal(struct marathon *m, struct reservation *r);
 struct volume_row;
 struct volume *volume_borrow(struct marathon *m, const struct volume_row *row);
 
+// ---- volume_used.c ----
+enum volume_unmeasured {
+    VOLUME_UNANSWERED = -1, // by its agent
+    VOLUME_UNTOLD = -2,     // the agent needs a login, is Apache's, or had too little time
+};
+// Returns how many bytes that copy holds, or one of the above. While the agent is being asked, the
+// request's answer is provisional.
+int64_t volume_measure(struct rest_call *c, const char *agent_id, const char *id);
+
 // ---- volume_show.c ----
 // A row of the API: a named volume, a further copy, or an app's own volume. Each part may be NULL.
 struct volume_row {
@@ -147,6 +157,7 @@ struct volume_row {
 bool volume_find_row(const struct marathon *m, const char *name, struct volume_row *ret_row);
 const char *volume_row_user(const struct marathon *m, const struct volume_row *row);
 int64_t volume_row_size(const struct marathon *m, const struct volume_row *row);
+int64_t volume_row_measure(struct rest_call *c, const struct volume_row *row); // volume_measure
 void rest_list_volumes(struct rest_call *c);
 void volume_show_row(struct rest_call *c, const struct volume_row *row, int status);
 const char *volume_row_state(const struct marathon *m, const struct volume_row *row);

@@ -258,6 +258,23 @@ static void rest_create_volume(struct rest_call *c)
     answer_volume(c, v->name, 201);
 }
 
+static bool check_shrinking(struct rest_call *c, const struct volume_row *row, int64_t size)
+{
+    enum { MB = 1024 * 1024 };
+    int64_t used = volume_row_measure(c, row);
+    if (used == VOLUME_UNANSWERED)
+        return REFUSE(c, c->answer->is_provisional ? 503 : 409,
+                      "The volume '%s' keeps its size, since its node does not say what it holds",
+                      c->id);
+    if (used == VOLUME_UNTOLD)
+        rest_warn(c, "The node has not measured the volume. It may hold more than its new size");
+    return used <= size * MB ||
+           REFUSE(c, 409,
+                  "The volume '%s' holds %.1f MB, which is more than %lld MB. Delete files first, "
+                  "or choose a larger size",
+                  c->id, (double)used / MB, (long long)size);
+}
+
 static void rest_resize_volume(struct rest_call *c)
 {
     struct marathon *m = c->marathon;
@@ -271,6 +288,8 @@ static void rest_resize_volume(struct rest_call *c)
     int64_t more = given->size - volume_row_size(m, &row);
     const char *agent_id = row.copy != NULL ? row.copy->agent_id : row.reservation->agent_id;
     if (more > 0 && !check_room(c, volume_row_user(m, &row), nodes_find(m, agent_id), more))
+        return;
+    if (more < 0 && !check_shrinking(c, &row, given->size))
         return;
     if (more != 0 || is_resizing) {
         struct volume *v = row.volume != NULL ? row.volume : volume_borrow(m, &row);

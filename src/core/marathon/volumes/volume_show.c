@@ -120,6 +120,11 @@ int64_t volume_row_size(const struct marathon *m, const struct volume_row *row)
     return 0;
 }
 
+int64_t volume_row_measure(struct rest_call *c, const struct volume_row *row)
+{
+    return volume_measure(c, agent_of(row), id_of(row));
+}
+
 const struct node_volume *volume_row_listed(const struct marathon *m, const struct volume_row *row)
 {
     const struct node *node = nodes_find(m, agent_of(row));
@@ -206,8 +211,9 @@ static void show_move(const struct volume *v, struct json_writer *w)
     json_object_close(w);
 }
 
-static void show_row(struct rest_call *c, const struct volume_row *row, struct map *lists,
-                     struct json_writer *w)
+// `used` is negative if it is not known.
+static void show_row(struct rest_call *c, const struct volume_row *row, int64_t used,
+                     struct map *lists, struct json_writer *w)
 {
     const struct marathon *m = c->marathon;
     const struct volume *v = row->volume;
@@ -223,6 +229,8 @@ static void show_row(struct rest_call *c, const struct volume_row *row, struct m
                                         : r->agent_id);
     JSON_KEY_STRING(w, "agentId", agent_of(row));
     JSON_KEY_I64(w, "size", volume_row_size(m, row));
+    if (used >= 0)
+        JSON_KEY_I64(w, "used", used);
     JSON_KEY_STRING(w, "state", volume_row_state(m, row));
     const char *message = v != NULL ? v->message : map_get(&m->volumes->messages, id_of(row));
     DOC_KEY_OPTIONAL(w, "message", message);
@@ -247,9 +255,10 @@ void volume_show_row(struct rest_call *c, const struct volume_row *row, int stat
     struct map lists = MAP_INIT;
     struct json_writer w;
     collect_users(c, &lists);
+    bool measures = rest_is_get(c) && text_is_equal(rest_query(c, "embed"), "used");
     answer_open(c->answer, status, &w);
     JSON_KEY(&w, "volume");
-    show_row(c, row, &lists, &w);
+    show_row(c, row, measures ? volume_row_measure(c, row) : VOLUME_UNTOLD, &lists, &w);
     json_object_close(&w);
     map_free(&lists);
 }
@@ -266,7 +275,7 @@ void rest_list_volumes(struct rest_call *c)
     DOC_OPEN_ARRAY(&w, "volumes");
     for (size_t i = 0; i < count; i++)
         if (asker_reads(c, volume_row_user(c->marathon, &rows[i])))
-            show_row(c, &rows[i], &lists, &w);
+            show_row(c, &rows[i], VOLUME_UNTOLD, &lists, &w);
     json_array_close(&w);
     json_object_close(&w);
     map_free(&lists);

@@ -160,29 +160,6 @@ int cli_volume_create(struct cli *cli, struct error *err)
 
 // ---- resize ----
 
-static int check_shrinking(struct cli *cli, const struct json_tree *row, int64_t size,
-                           struct error *err)
-{
-    const struct json_tree *entry;
-    int r = cli_volume_ask_agent(cli, row, &entry, err);
-    if (r != 0)
-        return cli_wrap(err, r, "The volume keeps its size, since it is not known what it holds");
-    if (entry == NULL || !json_tree_has(entry, "used")) {
-        fputs("Warning: The agent could not measure the volume in time. It may hold more than its "
-              "new size\n",
-              stderr);
-        return 0;
-    }
-    int64_t used = json_tree_integer(entry, "used");
-    if (used <= size * 1024 * 1024)
-        return 0;
-    return error_set(err, CLI_ERROR_FAILED,
-                     "The volume '%s' holds %s, which is more than %s. Delete files first, or "
-                     "choose a larger size",
-                     json_tree_text(row, "name"), cli_text_bytes(cli->arena, (uint64_t)used),
-                     cli_text_megabytes(cli->arena, (double)size));
-}
-
 int cli_volume_set_size(struct cli *cli, const struct json_tree *row, int64_t megabytes,
                         struct error *err)
 {
@@ -208,8 +185,6 @@ int cli_volume_resize(struct cli *cli, struct error *err)
     int r = cli_volume_read_size(cli->words[1], &size, err);
     if (r == 0)
         r = cli_volume_find(cli, &row, err);
-    if (r == 0 && size < json_tree_integer(row, "size"))
-        r = check_shrinking(cli, row, size, err);
     if (r != 0)
         return r;
     const char *name = json_tree_text(row, "name");
