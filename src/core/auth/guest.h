@@ -5,6 +5,8 @@
 
 #pragma once
 
+#include <string.h>
+
 #include "base/text.h"
 #include "model/project.h"
 
@@ -13,4 +15,10 @@
 static inline bool user_is_guest(const char *user) // `user` may be NULL
 {
     return user != NULL && text_starts_with(user, GUEST_PREFIX);
+}
+
+// Returns what a message calls that owner: a guest by her name, and any other owner as she is.
+static inline const char *owner_display_name(const char *owner)
+{
+    return user_is_guest(owner) ? owner + strlen(GUEST_PREFIX) : owner;
 }

@@ -154,6 +154,7 @@ static void test_nothing_starts_for_a_removed_guest(void **state)
     set_accounts(&w, "member", "project:@ci");
     as(&w, "ci", "POST", "/v2/apps", "{'id':'/own','user':'project:@ci'," IMAGE "}", 201,
        "project:@ci");
+    as(&w, "ann", "PUT", "/v2/apps/own", "{'cmd':'x'}", 403, "which belongs to 'ci'");
     assert_false(app_is_barred(app_find(w.core, "/own")));
     set_project(&w, "'accounts':[]");
     assert_true(app_is_barred(app_find(w.core, "/own")));

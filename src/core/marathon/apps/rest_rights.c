@@ -7,6 +7,7 @@
 
 #include "marathon/apps/rest_rights.h"
 
+#include "auth/guest.h"
 #include "auth/roster.h"
 #include "marathon/definition/id.h"
 #include "marathon/definition/maker.h"
@@ -57,7 +58,7 @@ static bool refuse_other_owner(struct rest_call *c, const char *id, const char *
         c->answer, 409,
         "'%s' belongs to '%s', but this definition is for '%s'. Check --project and "
         "`user`, or choose another top-level id",
-        id, owner, next);
+        id, owner_display_name(owner), owner_display_name(next));
     return false;
 }
 
@@ -73,8 +74,7 @@ bool rights_check_group(struct rest_call *c, const char *id)
     MAP_FOREACH (&c->marathon->apps->by_id, entry)
         if (id_is_in(entry->key, top) && !asker_reads(c, app_user(entry->value)))
             return asker_refuse(c, "use '%s', since '%s' belongs to '%s'", top, entry->key,
-                                app_user(entry->value) != NULL ? app_user(entry->value)
-                                                               : "the admins");
+                                owner_display_name(app_user(entry->value) ?: "the admins"));
     return true;
 }
 
@@ -103,7 +103,7 @@ static bool check_dns_group(struct rest_call *c, const char *id, const char *own
     return asker_refuse(c,
                         "use the id '%s', since its name in the DNS ends in '%s', like those that "
                         "are kept for '%s'. Choose another id, as below /%s",
-                        id, end, roster_find_namespace_owner(roster, end),
+                        id, end, owner_display_name(roster_find_namespace_owner(roster, end)),
                         owner_namespace(c->arena, owner));
 }
 
@@ -204,7 +204,7 @@ static bool refuse_namesake(struct rest_call *c, const struct change *change,
                             const struct app *other)
 {
     const Marathon__App *d = change->definition;
-    const char *owner = app_user(other);
+    const char *owner = owner_display_name(app_user(other));
     if (owner == NULL || definition_maker(other->current.definition) == NULL)
         marathon_answer_error(c->answer, 409,
                               "'%s' would have the same name in the DNS as '%s', which is another "

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "auth/guest.h"
 #include "marathon/cron/job.h"
 #include "marathon/cron/jobs.h"
 #include "marathon/definition/job_app.h"
@@ -110,7 +111,7 @@ static bool check_same_user(struct rest_call *c, const struct job *former,
         marathon_answer_error(
             c->answer, 409,
             "The job '%s' belongs to '%s'. Check --project and `user`, or choose another id",
-            former->id, user);
+            former->id, owner_display_name(user));
         return false;
     }
     if (!member_would_lose(c, job_maker(former), user, next))

@@ -55,7 +55,7 @@ static bool refuse_owner(struct review *r, const char *id, const struct claim *c
             : arena_printf(r->arena, "Choose another name, or ask an admin for: %s",
                            claim_tell_remedy(claim, r->arena));
     marathon_answer_error(r->answer, 409, "%s: the host name '%s' belongs to '%s'. %s", id,
-                          claim->host, owner, advice);
+                          claim->host, owner_display_name(owner), advice);
     return false;
 }
 

@@ -6,6 +6,7 @@
 
 #include <stdlib.h>
 
+#include "auth/guest.h"
 #include "auth/roster.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -97,7 +98,7 @@ static bool refuse(struct rest_call *c, const char *id, const struct claim *clai
     marathon_answer_error(c->answer, 409,
                           "%s: the host name '%s' is %s '%s', which belongs to '%s'. Choose "
                           "another name, or ask an admin for: %s",
-                          id, claim->host, relation, other->name, other->owner,
+                          id, claim->host, relation, other->name, owner_display_name(other->owner),
                           claim_tell_remedy(claim, c->arena));
     return false;
 }

@@ -79,9 +79,10 @@ bool asker_check_namespace(struct rest_call *c, const char *user, const char *sp
     const char *holder = roster_find_namespace_owner(c->marathon->options.roster, space);
     if (!asker_is_member(c) || holder == NULL || text_is_equal(holder, user))
         return true;
-    marathon_answer_error(
-        c->answer, 403, "'%s' may not use '%s': names below '%s' belong to '%s'. %s", user, name,
-        space, holder, asker_owns(c, holder) ? "Check --project" : "Choose another name");
+    marathon_answer_error(c->answer, 403,
+                          "'%s' may not use '%s': names below '%s' belong to '%s'. %s",
+                          owner_display_name(user), name, space, owner_display_name(holder),
+                          asker_owns(c, holder) ? "Check --project" : "Choose another name");
     return false;
 }
 
@@ -104,7 +105,7 @@ bool asker_may_change(struct rest_call *c, const char *user, const char *id)
         return true;
     if (user == NULL)
         return asker_refuse(c, "change '%s', which belongs to the admins", id);
-    return asker_refuse(c, "change '%s', which belongs to '%s'", id, user);
+    return asker_refuse(c, "change '%s', which belongs to '%s'", id, owner_display_name(user));
 }
 
 bool asker_refuse(struct rest_call *c, const char *format, ...)

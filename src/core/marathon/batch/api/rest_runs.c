@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 
+#include "auth/guest.h"
 #include "base/codes.h"
 #include "marathon/agents/nodes.h"
 #include "marathon/batch/api/job_access.h"
@@ -617,7 +618,8 @@ static void act(struct rest_call *c, const struct span *span, enum verb verb)
     unsigned long long number = run->number;
     bool may_start = verb == VERB_RELEASE || verb == VERB_REQUEUE || verb == VERB_UPDATE;
     if (!may_change(c, run))
-        marathon_answer_error(c->answer, 403, "Job %llu belongs to '%s'", number, run->user);
+        marathon_answer_error(c->answer, 403, "Job %llu belongs to '%s'", number,
+                              owner_display_name(run->user));
     else if (may_start && !job_check_start(c, run))
         return;
     else if ((verb == VERB_SIGNAL || verb == VERB_MEASURE) && !c->marathon->is_subscribed)
