@@ -153,6 +153,7 @@ def check_her_project(page):
         fill(page, "#field-project", user)
         page.wait(f"document.querySelector('#field-id').value == '{app_id}'")
         assert definition(page).get("user", "") == user
+    fill(page, "#field-ingress-0-host", "new.meseta.test")
     press(page, "See what will change")
     page.wait_text("project:shop", "document.querySelector('#review')", 30)
     page.run("window.confirm = () => true; location.hash = '#/apps/shop/web'")

@@ -93,7 +93,7 @@ def test_an_app_changes_and_goes_back(marathon, pages):
     press(page, "Scale", "dialog[open]")
     page.wait("document.querySelectorAll('#instances tr[data-row]').length == 1")
     press(page, "Edit")
-    fill(page, "fieldset input[aria-label='Environment: Value 1']", "green")
+    fill(page, "fieldset [aria-label='Environment: Value 1']", "green")
     press(page, "See what will change")
     page.wait("!!document.querySelector('#review')")
     assert page.text("#review .changes").split() == ["env.COLOUR", "Before:", "blue", "After:", "green"]

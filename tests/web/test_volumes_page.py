@@ -3,6 +3,8 @@
 
 import functools
 import json
+import os
+import pathlib
 import signal
 
 import looks
@@ -76,6 +78,15 @@ def test_a_member_manages_her_volumes(cluster, secure, pages):
     fill(page, "dialog [name=size]", "32")
     confirm(page, "Resize it")
     wait_in(page, ".facts", "32 MB")
+    entry, = secure.request("ann", "GET", "/volumes", to=secure["a1"].agent).json()["volumes"]
+    pathlib.Path(entry["path"], "rows").write_bytes(os.urandom(6 << 20))
+    press(page, "Resize")
+    fill(page, "dialog [name=size]", "5")
+    press(page, "Resize it", DIALOG)
+    wait_in(page, DIALOG, "holds 6.0 MB, which is more than 5 MB")
+    confirm(page, "Cancel")
+    wait_in(page, ".facts", "6 MB")
+    assert volume()["size"] == 32
 
     # An app links to its volume, and the form keeps the entry.
     mount = {"volume": "pgdata", "containerPath": "data"}

@@ -9,7 +9,7 @@ from harness import ROOT
 
 ASSETS = os.path.join(ROOT, "web", "assets")
 WORDS = os.path.join(ASSETS, "words")
-ALIKE = {"Meseta", "nginx:1.27", "Ctrl+C", "(Apache Mesos)", "/slave/log"}  # in every language
+ALIKE = {"Meseta", "nginx:1.27", "shop.example.org", "Ctrl+C", "(Apache Mesos)", "/slave/log"}  # in every language
 FOR_MACHINES = {"Enter", "Escape", "Esc", "End", "Home End", "Arrow", "Infinity", "Português", "English", "Home", "↓ ↑ or j k",
                 "mesos task exec -it $ sh", "No words in $ for “$”", "The service lost its framework", "Not started"}
 # A call of t or tn up to the end of its texts: "t('…'" or "tn(count, '…', '…'".

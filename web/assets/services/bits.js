@@ -7,7 +7,7 @@ import { reader, warning } from '../live.js';
 import { go, href, seg } from '../router.js';
 import { amount, date, number } from '../format.js';
 import { t, tn } from '../words.js';
-import { AskButton, useMay } from '../parts/ask.js';
+import { AskButton, listOf, useMay } from '../parts/ask.js';
 import { Pill } from '../parts/bits.js';
 import { Newer, compare } from './compare.js';
 import { call, info, pathOf, store } from './data.js';
@@ -237,6 +237,24 @@ export function ScaleButton({ count, body, ...rest }) {
     <${Leap} from=${count} to=${Number(wanted)} /><//>`;
 }
 
+/** @param {{id: string}} props */
+function Dependents({ id }) {
+  const ids = [...useStore(store, (state) => state.apps)?.values() ?? []].filter((app) => app.dependencies.includes(id)).map((app) => app.id);
+  return ids.length > 0 && html`<p id="dependents" class="problem"><b>${t('These depend on it, and keep running without it: {0}', listOf(ids.sort()))}</b></p>`;
+}
+
+/** A stack's service gets another image only by a release. Any other app may take a newer push, if the reader asks for that. */
+function RestartButton({ app, ...rest }) {
+  const [pulls, setPulls] = useState(false);
+  const mayPull = app.versionInfo?.imageDigest && app.labels?.MESOS_STACK === undefined;
+  return html`<${ChangeButton} ...${rest} text=${t('Restart')} title=${t('Restart {0}?', app.id)} submit=${t('Restart')} method="POST"
+      path=${`${pathOf(app.id)}/restart?keepImage=${!pulls}`} onOpen=${() => setPulls(false)}>
+    <p>${app.runOnce ? t('Its one-time task runs again.') : t('Each instance is replaced by a new one, as its upgrade strategy allows.')}${' '}
+      ${app.versionInfo?.imageDigest && !pulls && t('It keeps its image.')}</p>
+    ${mayPull && html`<label class="check"><input type="checkbox" name="pull" checked=${pulls} onChange=${(event) => setPulls(event.target.checked)} />${' '}
+      ${t('Run the newest push of {0}', app.container.docker.image)}</label>`}<//>`;
+}
+
 export function AppActions({ app }) {
   if (!useMayChange(app.user)) return null;
   const isChanging = app.deployments.length > 0;
@@ -247,12 +265,15 @@ export function AppActions({ app }) {
     <a class="button" href=${href(`/edit${encoded(id)}`)}>${t('Edit')}</a>
     ${!isDaemon && !app.runOnce && html`<${ScaleButton} id=${id} isChanging=${isChanging} count=${app.instances} subject=${subject}
       body=${(instances) => ({ instances })} />`}
-    <${ChangeButton} id=${id} isChanging=${isChanging} text=${t('Restart')} title=${t('Restart {0}?', id)} submit=${t('Restart')} method="POST"
-      subject=${subject} path=${`${pathOf(id)}/restart`}><p>${app.runOnce ? t('Its one-time task runs again.') : t('Each instance is replaced by a new one, as its upgrade strategy allows.')}</p><//>
-    ${app.instances > 0 && !isDaemon && html`<${ChangeButton} id=${id} isChanging=${isChanging} text=${t('Suspend')} title=${t('Suspend {0}?', id)}
-      submit=${t('Suspend')} subject=${subject} body=${() => ({ instances: 0 })}><p>${t('All its instances end. Its definition stays, and it can be scaled up again.')}</p><//>`}
+    <${RestartButton} app=${app} id=${id} isChanging=${isChanging} subject=${subject} />
+    ${app.instances > 0 && !isDaemon && html`<${ChangeButton} id=${id} isChanging=${isChanging} text=${t('Stop')} title=${t('Stop {0}?', id)}
+      submit=${t('Stop')} subject=${subject} method="PATCH" path=${`${pathOf(id)}?stop=true`} body=${() => ({ instances: 0 })}>
+      <p>${t('All its instances end. Its definition stays, and a start brings the same number back.')}</p><${Dependents} id=${id} /><//>`}
+    ${app.instances === 0 && app.instancesBeforeStop > 0 && html`<${ChangeButton} id=${id} isChanging=${isChanging} text=${t('Start|an app')}
+      title=${t('Start {0}?', id)} submit=${t('Start|an app')} subject=${subject} method="PATCH" body=${() => ({ instances: app.instancesBeforeStop })}>
+      <p>${tn(app.instancesBeforeStop, '{0} instance starts.', '{0} instances start.')}</p><//>`}
     <${ChangeButton} id=${id} text=${t('Delete')} title=${t('Delete {0}?', id)} submit=${t('Delete this app')} method="DELETE" subject=${deletionOf(subject)}
-      done=${() => go(parentOf(id) === '/' ? '/' : `/group${encoded(parentOf(id))}`)} />
+      done=${() => go(parentOf(id) === '/' ? '/' : `/group${encoded(parentOf(id))}`)}><${Dependents} id=${id} /><//>
   </div>`;
 }
 

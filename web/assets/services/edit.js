@@ -12,17 +12,21 @@ import { Empty, Failure, PageHead, Section, Skeleton } from '../parts/bits.js';
 import { pathOf } from './data.js';
 import { Leap, TooLarge, appHref, checkSameId, idOf, nameOf, trailOf, useForce } from './bits.js';
 import { Changes, Newer, Warnings, compare, definitionOf } from './compare.js';
-import { Form, put, wrong } from './form.js';
+import { Form, pretty, put, wrong } from './form.js';
 import { ProjectField, projectOf } from './projects.js';
 import { Steps } from './steps.js';
 
 const EXAMPLE_COMMAND = 'exec python3 -m http.server $PORT0';
 
-/** The work of a project or a guest needs an image, which then replaces the example's command. */
+const EXAMPLE_CONTAINER = { type: 'MESOS', runtime: 'oci', docker: { image: 'nginx:1.27' }, portMappings: [{ containerPort: 80, hostPort: 0 }] };
+
+/** The work of a project or a guest needs an image, which then replaces the example's command. A guest reaches it only by a host name. */
 function withOwner(app, user) {
   const next = put(app, ['user'], user);
-  if (!(user ?? reader.get()?.member)?.startsWith('project:') || app.container || app.cmd !== EXAMPLE_COMMAND) return next;
-  return { ...put(next, ['cmd'], undefined), container: { type: 'MESOS', runtime: 'oci', docker: { image: 'nginx:1.27' } }, mem: Math.max(app.mem ?? 0, 128) };
+  const member = reader.get()?.member;
+  if (!(user ?? member)?.startsWith('project:') || app.container || app.cmd !== EXAMPLE_COMMAND) return next;
+  const site = { ...put(next, ['cmd'], undefined), container: EXAMPLE_CONTAINER, mem: Math.max(app.mem ?? 0, 128) };
+  return member?.startsWith('project:') ? { ...site, ingress: app.ingress ?? [{ host: '', port: 80 }] } : site;
 }
 
 /** The id moves from the former project's group to that of the new project. */
@@ -37,8 +41,6 @@ function example(group) {
   const app = { id: `${group === '/' ? '' : group}/web`, cmd: EXAMPLE_COMMAND, cpus: 0.1, mem: 32, instances: 1 };
   return withOwner(app, reader.get()?.projects?.includes(top) ? `project:${top}` : undefined);
 }
-
-const pretty = (value) => JSON.stringify(value, null, 2);
 
 /** What the service found wrong, where no field shows it. Drawn behind the fields, which note what they show. */
 function Rest({ error, shown }) {

@@ -22,7 +22,8 @@ export async function tailOf(agent, path, signal, count = LINES_MAX) {
   return all.slice(start > 0 && all.length > 1 ? 1 : 0).filter((line) => line !== '').slice(-count);
 }
 
-export function LastLines({ agent, task }) {
+/** They are read again when `since` changes. */
+export function LastLines({ agent, task, since = '' }) {
   const path = useStore(info, () => info.get()?.frameworkId) && sandboxPath(task);
   const [state, setState] = useState(null);
   useEffect(() => {
@@ -31,13 +32,23 @@ export function LastLines({ agent, task }) {
     Promise.all(['stderr', 'stdout'].map((file) => tailOf(agent, `${path}/${file}`, controller.signal)))
       .then(([stderr, stdout]) => setState({ stderr, stdout }), (error) => !controller.signal.aborted && setState({ error }));
     return () => controller.abort();
-  }, [agent, path]);
+  }, [agent, path, since]);
   if (!state) return null;
   if (state.error) return html`<p class="muted">${t('Its output cannot be read: {0}', whyUnread(state.error))}</p>`;
   const files = [[t('Its last errors'), state.stderr], [t('Its last output'), state.stdout]].filter(([, found]) => found.length > 0);
   if (files.length === 0) return html`<p class="muted">${t('The program wrote nothing.')}</p>`;
   return files.map(([title, found]) => html`<div key=${title}><p class="muted small">${title}</p>
     <pre class="command last-lines" tabindex="0">${found.join('\n')}</pre></div>`);
+}
+
+/** @type {(task: {healthCheckResults?: {alive: boolean, lastFailure?: string, lastFailureCause?: string}[]}) => Record<string, any> | undefined} */
+export const findFailedCheck = (task) => task.healthCheckResults?.find((one) => !one.alive);
+
+/** @param {{task: Record<string, any>, isOutline: boolean}} props A check writes to its task's errors. */
+export function FailedCheck({ task, isOutline }) {
+  const { lastFailure, lastFailureCause } = findFailedCheck(task) ?? {};
+  return html`<p class="failure-message">${t('Its health check fails.')} ${said(lastFailureCause ?? '')}</p>
+    ${!isOutline && html`<${LastLines} agent=${task.slaveId} task=${task.id} since=${lastFailure} />`}`;
 }
 
 /** `failures` are like an app's lastTaskFailure, the newest first. */

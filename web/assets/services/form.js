@@ -25,6 +25,7 @@ export const placeOf = (path) => path.map((key) => (typeof key === 'number' ? `(
 
 const WRONG = {
   'error.path.missing': t('is missing'), 'error.expected.jsstring': t('must be a text'), 'error.expected.jsnumber': t('must be a number'),
+  'error.expected.int': t('must be a whole number'),
   'error.expected.jsboolean': t('must be true or false'), 'error.expected.jsarray': t('must be a list'), 'error.expected.jsobject': t('must be an object'),
 };
 export const wrong = (errors) => errors.map((error) => WRONG[error] ?? said(error)).join('; ');
@@ -63,27 +64,54 @@ function Field({ form, path, label, hint, type = 'text', options, isLong, fallba
     <${Problem} id=${`${id}-problem`}>${problem}<//></label>`;
 }
 
-/** Names with values, as rows. What is being typed may be no valid object yet, so the rows are held here. */
-function Pairs({ form, path, title, add }) {
-  const given = Object.entries(get(form.value, path) ?? {}).map(([key, value]) => [key, typeof value === 'string' ? value : JSON.stringify(value), value]);
+/** @typedef {{name: string, text: string, isSecret: boolean}} Pair With `isSecret`, the text is a secret's name. */
+
+// An object has each key once. So a name that is typed again gets this mark, which `pretty` leaves out.
+const AGAIN = '\0';
+
+/** @type {(definition: object) => string} as JSON. A name that was typed twice stands in it twice, and the service refuses that. */
+export const pretty = (definition) => JSON.stringify(definition, null, 2).replace(/(\\u0000)+":/g, '":');
+
+/** @type {(object?: Record<string, any>) => Pair[]} */
+const pairsOf = (object) => Object.entries(object ?? {}).map(([name, value]) => {
+  const text = value?.secret ?? value;
+  return { name: name.replaceAll(AGAIN, ''), text: typeof text === 'string' ? text : JSON.stringify(text), isSecret: text !== value };
+});
+
+/** @type {(pairs: Pair[]) => Record<string, any> | undefined} */
+function objectOf(pairs) {
+  const values = new Map();
+  for (const { name, text, isSecret } of pairs.filter((one) => one.name + one.text !== '')) {
+    let key = name;
+    while (values.has(key)) key += AGAIN;
+    values.set(key, isSecret ? { secret: text } : text);
+  }
+  return values.size > 0 ? Object.fromEntries(values) : undefined;
+}
+
+const PAIR_LINES_MAX = 8;
+
+/** Names with values, as rows. An object keeps neither an empty row nor their order, so the rows are held here. */
+function Pairs({ form, path, title, add, hasSecrets }) {
+  const given = pairsOf(get(form.value, path));
   const [rows, setRows] = useState(given);
-  const asObject = (list) => Object.fromEntries(list.filter(([key]) => key !== '').map(([key, text, value]) => [key, typeof value === 'object' && JSON.stringify(value) === text ? value : text]));
-  // Somebody changed it as JSON.
-  const isSame = JSON.stringify(asObject(rows)) === JSON.stringify(asObject(given));
+  const isSame = JSON.stringify(objectOf(rows)) === JSON.stringify(objectOf(given)); // or somebody has changed the JSON
   const shown = isSame ? rows : given;
   const change = (next) => {
     setRows(next);
-    const object = asObject(next);
-    form.set(path, Object.keys(object).length > 0 ? object : undefined);
+    form.set(path, objectOf(next));
   };
-  const edit = (i, part, text) => change(shown.map((row, at) => (at === i ? [part === 0 ? text : row[0], part === 1 ? text : row[1], row[2]] : row)));
+  const edit = (i, part) => change(shown.map((row, at) => (at === i ? { ...row, ...part } : row)));
   const problem = problemAt(form, path, true);
   return html`<fieldset><legend>${title}</legend>
-    ${shown.map(([key, text], i) => html`<div class="pair" key=${i}>
-      <input value=${key} aria-label=${`${title}: ${t('Name')} ${i + 1}`} placeholder=${t('Name')} spellcheck=${false} onInput=${(event) => edit(i, 0, event.target.value)} />
-      <input value=${text} aria-label=${`${title}: ${t('Value')} ${i + 1}`} placeholder=${t('Value')} spellcheck=${false} onInput=${(event) => edit(i, 1, event.target.value)} />
-      <button type="button" class="ghost icon" aria-label=${t('Remove {0}', key || String(i + 1))} onClick=${() => change(shown.filter((_, at) => at !== i))}>×</button></div>`)}
-    <button type="button" onClick=${() => setRows([...shown, ['', '', '']])}>${add}</button>
+    ${shown.map(({ name, text, isSecret }, i) => html`<div class="pair named" key=${i}>
+      <input value=${name} aria-label=${`${title}: ${t('Name')} ${i + 1}`} placeholder=${t('Name')} spellcheck=${false} onInput=${(event) => edit(i, { name: event.target.value })} />
+      <textarea value=${text} rows=${Math.min(text.split('\n').length, PAIR_LINES_MAX)} aria-label=${`${title}: ${t('Value')} ${i + 1}`}
+        placeholder=${isSecret ? t('Name of the secret') : t('Value')} spellcheck=${false} onInput=${(event) => edit(i, { text: event.target.value })}></textarea>
+      ${hasSecrets && html`<label class="check"><input type="checkbox" checked=${isSecret} aria-label=${`${title}: ${t('Secret')} ${i + 1}`}
+        onChange=${(event) => edit(i, { isSecret: event.target.checked })} /> ${t('Secret')}</label>`}
+      <button type="button" class="ghost icon" aria-label=${t('Remove {0}', name || String(i + 1))} onClick=${() => change(shown.filter((_, at) => at !== i))}>×</button></div>`)}
+    <button type="button" onClick=${() => setRows([...shown, { name: '', text: '', isSecret: false }])}>${add}</button>
     <${Problem} id=${`field-${path.join('-')}-problem`}>${problem}<//></fieldset>`;
 }
 
@@ -128,6 +156,16 @@ function Network({ form }) {
       ${(at) => html`<${Field} form=${form} path=${[...at, 'name']} label=${t('Name')} />
         <${Field} form=${form} path=${[...at, isHost ? 'port' : 'containerPort']} label=${isHost ? t('Service port') : t('Port in the container')} type="number" />
         <${Field} form=${form} path=${[...at, 'protocol']} label=${t('Protocol')} options=${PROTOCOLS} fallback="tcp" />`}<//>`;
+}
+
+/** On the host's network, a host name leads to the app's first port. */
+function HostNames({ form }) {
+  const isHost = modeOf(form.value) === 'host';
+  const port = form.value.container?.portMappings?.[0]?.containerPort || 80;
+  return html`<${Items} form=${form} path=${['ingress']} title=${t('Host names')} add=${t('Add a host name')} fresh=${isHost ? { host: '' } : { host: '', port }}>
+    ${(at) => html`<${Field} form=${form} path=${[...at, 'host']} label=${t('Host name')} hint=${t('it must lead to the cluster')} placeholder="shop.example.org" />
+      ${(!isHost || get(form.value, [...at, 'port']) !== undefined)
+        && html`<${Field} form=${form} path=${[...at, 'port']} label=${t('Port in the container')} type="number" />`}`}<//>`;
 }
 
 const CHECKS = [['', t('None')], ['MESOS_HTTP', 'HTTP'], ['MESOS_HTTPS', 'HTTPS'], ['MESOS_TCP', 'TCP'], ['COMMAND', t('A command')]];
@@ -207,8 +245,9 @@ export const Form = ({ form, isNew, children }) => html`<div class="form">
     <${Field} form=${form} path=${['disk']} label=${t('Disk')} hint="MB" type="number" placeholder="0" />
   </div>
   <${Network} form=${form} />
+  <${HostNames} form=${form} />
   <${HealthCheck} form=${form} />
-  <${Pairs} form=${form} path=${['env']} title=${t('Environment')} add=${t('Add a variable')} />
+  <${Pairs} form=${form} path=${['env']} title=${t('Environment')} add=${t('Add a variable')} hasSecrets />
   <${Pairs} form=${form} path=${['labels']} title=${t('Labels')} add=${t('Add a label')} />
   <${Items} form=${form} path=${['constraints']} title=${t('Where it may run')} add=${t('Add a rule')} fresh=${['hostname', 'UNIQUE']}>
     ${(at) => html`<${Field} form=${form} path=${[...at, 0]} label=${t('Attribute')} /><${Field} form=${form} path=${[...at, 1]} label=${t('Rule')} options=${OPERATORS} isWhole />

@@ -181,7 +181,7 @@ export default function List({ params, query }) {
       <${DataTable} label=${t('Apps')} rows=${rows} columns=${columns(group, isFlat, apps.some((app) => app.user))} sort="id" tall search=${!isNothing}
         rowHref=${(row) => (row.isGroup ? groupHref(row.id) : appHref(row.id))}
         tools=${(apps.length > 1 || query.mine || query.owner) && html`<${Filters} apps=${apps} states=${states} chosen=${chosen} label=${label} query=${query} />`}
-        empty=${isNothing ? t('No app yet') : isFlat || query.mine || query.owner ? t('No app is like that') : t('This group is empty')}
+        empty=${isNothing ? t('No app yet') : isFlat || query.mine || query.owner ? t('No app is like that') : t('There is no stack {0}, and no app below it', group)}
         emptyNote=${isNothing ? t('An app keeps so many instances of a program running.') : ''} />
     </div>`;
 }

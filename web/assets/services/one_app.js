@@ -15,10 +15,10 @@ import { pathOf, store } from './data.js';
 import { AppActions, AppState, SandboxLinks, Waiting, idOf, instanceHref, podHref, seconds, shortTask, trailOf, useQueueItem, useMayChange } from './bits.js';
 import { Changes, Definition, Warnings, definitionOf, isAppOutline } from './compare.js';
 import { OwnDefinition } from './defaults.js';
-import { Failures } from './failures.js';
+import { FailedCheck, Failures, findFailedCheck } from './failures.js';
 import { Logs, sourcesOf } from './logs.js';
 import { ownerName } from './owners.js';
-import { isWell, memoryOf, mountsOf, stateOfApp } from './stack_bits.js';
+import { findFailure, isWell, memoryOf, mountsOf, stateOfApp } from './stack_bits.js';
 import { Deployment } from './steps.js';
 import { instanceOf, useInstances } from './use.js';
 import { UseCharts } from './use_charts.js';
@@ -96,6 +96,8 @@ function App({ app, warnings, reload, query }) {
   const state = stateOfApp(app, item);
   const pulling = app.tasks.find((task) => task.pull);
   const mounts = mountsOf(app);
+  const unhealthy = app.tasks.find(findFailedCheck);
+  const isCause = !isWell(state) && findFailure(app);
   const failures = html`<${Failures} isOutline=${isAppOutline(app)} failures=${app.lastTaskFailure ? [app.lastTaskFailure, ...app.earlierTaskFailures ?? []] : []} />`;
   return html`<${PageHead} title=${app.id} trail=${trailOf(app.id)}>
       <p class="under" id="state"><${AppState} state=${state} /> ${once ? !isAppOutline(app) && html`<${SandboxLinks} agent=${once.slaveId} task=${once.taskId} />`
@@ -113,14 +115,16 @@ function App({ app, warnings, reload, query }) {
     ]} />
     ${deployment && html`<${Section} id="deployment" title=${t('Deployment')}><${Deployment} key=${deployment.id} deployment=${deployment} /><//>`}
     ${item && html`<${Section} id="waiting" title=${t('Waiting')} count=${item.count}><${Waiting} item=${item} /><//>`}
-    ${!isWell(state) && failures}
+    ${unhealthy && html`<${Section} id="check" title=${t('Health check')}><div class="card stack cause">
+      <${FailedCheck} task=${unhealthy} isOutline=${isAppOutline(app)} /></div><//>`}
+    ${isCause && failures}
     <${Versions} app=${app} />
     <${Section} id="instances" title=${t('Instances')} count=${app.tasks.length}>
       <${DataTable} label=${t('Instances')} prefix="instances" rows=${rows} columns=${columns(app)} sort="startedAt" order="desc" search=${app.tasks.length > 10}
         rowHref=${(task) => instanceHref(task.id)} empty=${t('No instance runs')} /><//>
     <${UseCharts} apps=${[app]} parts=${rows.filter((task) => task.measured).map((task) => [shortTask(task.id), task.measured])} />
     ${!isAppOutline(app) && html`<${AppLogs} app=${app} isOpen=${Boolean(query.logs)} />`}
-    ${isWell(state) && failures}`;
+    ${!isCause && failures}`;
 }
 
 /** Troubles call a pod an app, as `mesos app` does. So the id may be a pod's. */
@@ -134,7 +138,7 @@ function NoApp({ id }) {
 
 export default function OneApp({ params, query }) {
   const id = idOf(params.app);
-  const { data, error, isLoading, reload } = useLive(pathOf(id), { embed: 'app.earlierTaskFailures' }, { topics: [id, 'link'], keep: true });
+  const { data, error, isLoading, reload } = useLive(`${pathOf(id)}?embed=app.earlierTaskFailures&embed=app.instancesBeforeStop`, {}, { topics: [id, 'link'], keep: true });
   const isPulling = data?.app.tasks.some((task) => task.pull);
   useEffect(() => { // no event tells of a pull's progress
     const timer = isPulling ? setInterval(reload, PULL_EVERY_MS) : 0;

@@ -29,8 +29,13 @@ export const isWell = (state) => ['running', 'suspended', 'succeeded'].includes(
 /** @type {(app: App, task: {version: string}) => boolean} whether the task has the app's present definition */
 const isCurrent = (app, task) => seconds(task.version) >= seconds(app.versionInfo?.lastConfigChangeAt ?? app.version);
 
-/** @type {(app: App) => Record<string, any> | undefined} A failure of an earlier definition explains nothing. */
-export const findFailure = (app) => (app.lastTaskFailure && isCurrent(app, app.lastTaskFailure) ? app.lastTaskFailure : undefined);
+/**
+ * A failure of another definition explains nothing. After a rollback, the versions since the present definition's include such others.
+ * @type {(app: App) => Record<string, any> | undefined}
+ */
+export function findFailure({ lastTaskFailure: failure, version, versionInfo }) {
+  return [version, versionInfo?.lastConfigChangeAt].includes(failure?.version ?? null) ? failure : undefined;
+}
 
 /** @type {(app: App) => boolean} The latest try of its definition has failed. Instances of an earlier definition may still run. */
 export function keepsFailing(app) {

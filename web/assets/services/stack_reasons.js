@@ -8,20 +8,13 @@ import { Time } from '../parts/bits.js';
 import { AppState, SandboxLinks, Waiting, appHref, nameOf, seconds, useQueueItem } from './bits.js';
 import { isAppOutline } from './compare.js';
 import { pathOf } from './data.js';
-import { LastLines } from './failures.js';
+import { FailedCheck, LastLines, findFailedCheck } from './failures.js';
 import { findFailure, isWell } from './stack_bits.js';
 
 /** @typedef {import('./stack_bits.js').App} App */
 
 /** @type {(reason: {declined: number}) => boolean} */
 const hasDeclined = (reason) => reason.declined > 0;
-
-/** @type {(app: App) => string[]} */
-function findFailedChecks(app) {
-  /** @type {{alive: boolean, lastFailureCause?: string}[]} */
-  const results = app.tasks.flatMap((/** @type {App} */ task) => task.healthCheckResults ?? []);
-  return [...new Set(results.filter((one) => !one.alive).map((one) => one.lastFailureCause ?? ''))];
-}
 
 /** @param {{app: App, failure: Record<string, any>}} props */
 function Failed({ app, failure: { slaveId, taskId, state, message, timestamp, nodeName, host } }) {
@@ -35,17 +28,18 @@ function Failed({ app, failure: { slaveId, taskId, state, message, timestamp, no
 /** @param {{app: App}} props `app.state` is a key of the states in bits.js */
 export function Reason({ app }) {
   const item = useQueueItem(app.id);
-  const { data } = useLive(pathOf(app.id), {}, { topics: [app.id, 'link'], keep: true }); // No list of apps has their warnings.
+  const isOutline = isAppOutline(app);
+  const { data } = useLive(isOutline ? null : pathOf(app.id), {}, { topics: [app.id, 'link'], keep: true }); // No list of apps has their warnings.
   /** @type {string[]} */
   const warnings = data?.warnings ?? [];
   const failure = !isWell(app.state) && findFailure(app);
-  const checks = findFailedChecks(app);
+  const unhealthy = app.tasks.find(findFailedCheck);
   const waits = item && (!failure || item.processedOffersSummary.rejectSummaryLastOffers.some(hasDeclined));
-  if (!failure && !waits && warnings.length + checks.length === 0) return null;
+  if (!failure && !waits && !unhealthy && warnings.length === 0) return null;
   return html`<div class="card stack cause" data-service=${nameOf(app.id)}>
     <p class="under"><a href=${appHref(app.id)}><b>${nameOf(app.id)}</b></a> <${AppState} state=${app.state} /></p>
     ${warnings.map((text) => html`<p key=${text} class="problem">${said(text)}</p>`)}
-    ${checks.map((cause) => html`<p key=${cause} class="failure-message">${t('Its health check fails.')} ${said(cause)}</p>`)}
+    ${unhealthy && html`<${FailedCheck} task=${unhealthy} isOutline=${isOutline} />`}
     ${failure && html`<${Failed} app=${app} failure=${failure} />`}
     ${waits && html`<${Waiting} item=${item} />`}
   </div>`;

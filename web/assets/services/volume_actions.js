@@ -16,7 +16,7 @@ import { findVolume, isCopyOf, isNamed, namesOfMounters } from './volume_bits.js
 
 /**
  * @typedef {import('./volume_bits.js').Volume} Volume
- * @typedef {{volume: Volume, volumes: Volume[], done: () => void}} Props `volumes` are all that the reader sees
+ * @typedef {{volume: Volume, volumes: Volume[], done: () => void, held?: number}} Props `volumes` are all that the reader sees
  * @typedef {{id: string, host: string, name?: string, state: string}} Node
  */
 
@@ -84,13 +84,13 @@ export function CreateButton() {
 }
 
 /** @param {Props} props */
-function Resize({ volume, done }) {
+function Resize({ volume, done, held }) {
   const [size, setSize] = useState('');
   return html`<${AskButton} text=${t('Resize')} title=${t('Size of {0}', volume.name)} submit=${t('Resize it')} onOpen=${() => setSize(String(volume.size))}
       send=${() => call('POST', pathOf(volume.name, '/resize'), { size: Number(size) }).then(done)}>
     <${SizeField} value=${size} set=${setSize} />
     ${volume.app && volume.usedBy.length > 0 && html`<p>${t('The instance that has this volume stops meanwhile, and starts again.')}</p>`}
-    ${Number(size) < volume.size && html`<p>${t('No data is deleted. Make sure that it fits into the new size.')}</p>`}<//>`;
+    ${held !== undefined && html`<p>${t('It holds {0}.', megabytes(held))}</p>`}<//>`;
 }
 
 /** @typedef {{id: string, node: string, usedBy: string[]}} MoveFacts */

@@ -26,6 +26,12 @@ export function useVolumes() {
   return { volumes: data?.volumes, error, reload };
 }
 
+/** @type {(volume: Volume) => number | undefined} The megabytes that it holds. Measuring them costs its node work, so that is seldom. */
+export function useHeld({ id }) {
+  const used = useLive(`/v2/volumes/${seg(id)}`, { embed: 'used' }, { topics: ['link'], every: 15000, isPlain: true }).data?.volume.used;
+  return used && used / 2 ** 20;
+}
+
 /** @type {(volume: Volume) => boolean} */
 export const isNamed = (volume) => !volume.app && !volume.copyOf;
 

@@ -8,8 +8,9 @@ import { said, t } from '../words.js';
 import { DataTable } from '../parts/table.js';
 import { Code, Empty, Facts, Failure, PageHead, Section, Skeleton } from '../parts/bits.js';
 import { appHref } from './bits.js';
+import { ownerName } from './owners.js';
 import { CreateButton, VolumeActions } from './volume_actions.js';
-import { MountedBy, Progress, VolumeState, findVolume, isCopyOf, isNamed, mountEntry, namesOfMounters, useVolumes, volumeHref } from './volume_bits.js';
+import { MountedBy, Progress, VolumeState, findVolume, isCopyOf, isNamed, mountEntry, namesOfMounters, useHeld, useVolumes, volumeHref } from './volume_bits.js';
 
 /** @typedef {import('./volume_bits.js').Volume} Volume */
 
@@ -26,7 +27,7 @@ const COLUMNS = [
   // Copies follow their volume.
   { key: 'name', title: t('Name'), width: '16%', sort: (one) => (one.copyOf ? `${one.copyOf} ${one.name}` : one.name), cell: (one) => one.name },
   { key: 'kind', title: t('Kind'), width: '16%', hide: 'phone', sort: kindOf, cell: kindOf },
-  { key: 'user', title: t('Owner'), width: '8%', hide: 'narrow', sort: true, cell: (one) => one.user },
+  { key: 'user', title: t('Owner'), width: '8%', hide: 'narrow', sort: true, cell: (one) => ownerName(one.user) },
   { key: 'node', title: t('Node'), width: '8%', phone: '4.6rem', sort: true, cell: (one) => one.node },
   { key: 'size', title: t('Size'), width: '6.5rem', align: 'end', hide: 'phone', sort: true, descends: true, cell: (one) => megabytes(one.size) },
   { key: 'state', title: t('State'), width: '9rem', phone: '7.5rem', sort: true, cell: (one) => html`<${VolumeState} state=${one.state} />` },
@@ -69,6 +70,7 @@ const Transfer = ({ verb, volume }) => html`<${Code}>${`mesos volume ${verb} ${q
 function Details(props) {
   const { volume, volumes } = props;
   const copies = volumes.filter((one) => isCopyOf(one, volume));
+  const held = useHeld(volume);
   const original = volumes.find((one) => isCopyOf(volume, one));
   const kind = volume.app ? t('Own volume of {0}', html`<a href=${appHref(volume.app)}>${volume.app}</a>`)
     : original ? t('Copy of {0}', html`<a href=${volumeHref(original.name)}>${original.name}</a>`) : kindOf(volume);
@@ -76,9 +78,10 @@ function Details(props) {
       <p class="under" id="state"><${VolumeState} state=${volume.state} /> <span>${MEANINGS[volume.state]}</span></p>
       ${volume.message && html`<p class="failure-message" id="message">${said(volume.message)}</p>`}
       ${volume.move && html`<p id="progress"><${Progress} of=${volume.move} /></p>`}
-      <${VolumeActions} ...${props} /><//>
+      <${VolumeActions} ...${props} held=${held} /><//>
     <${Facts} of=${[
-      [t('Kind'), kind], [t('Owner'), volume.user], [t('Node'), volume.node], [t('Size'), megabytes(volume.size)],
+      [t('Kind'), kind], [t('Owner'), ownerName(volume.user)], [t('Node'), volume.node], [t('Size'), megabytes(volume.size)],
+      [t('Holds'), held === undefined ? null : megabytes(held)],
       [t('Mounted by'), volume.copyOf ? null : html`<${MountedBy} of=${volume.usedBy} />`], [t('Id'), volume.id !== volume.name ? html`<${Code}>${volume.id}<//>` : null],
     ]} />
     ${copies.length > 0 && html`<${Section} id="copies" title=${t('Further copies')} count=${copies.length} note=${t('Open a copy to use it or to remove it.')}>
