@@ -23,7 +23,8 @@ def check_refusal(page, selector, text):
 
 def test_variables_keep_their_lines_and_secrets_and_bad_ones_are_refused(cluster, master, pages):
     marathon = Marathon(cluster, master).start()
-    start(marathon, instances=0, env={"KEY": {"secret": "a"}, "TEXT": "one\ntwo\nthree"}, secrets={"a": {"source": "a"}, "b": {"source": "b"}})
+    start(marathon, instances=0, env={"KEY": {"secret": "a"}, "TEXT": "one\ntwo\nthree"},
+          secrets={"a": {"source": "a"}, "b": {"source": "b"}})
     page = pages(marathon, "/#/edit/shop/web")
     page.expected.append("status of 4(00|22)")
     fill(page, field("Value", 1), "b")

@@ -49,33 +49,29 @@ def test_the_logs_follow_files_that_grow_flood_and_are_rotated(cluster, master, 
     wait_end(f"db: {1999:099}", "db: rotated")
 
 
-def test_a_failed_check_and_the_guards_of_a_rollback(cluster, master, agent, pages):
+def test_a_rollback_waits_for_a_step_unless_forced_and_leaves_other_apps(cluster, master, agent, pages):
     marathon = Marathon(cluster, master).start()
     service = {"cmd": "exec sleep 1000", "cpus": 0.1, "mem": 32, "labels": {"MESOS_STACK": "shop"}}
+    web = {**service, "id": "/shop/web"}
     check = {"protocol": "TCP", "intervalSeconds": 1, "gracePeriodSeconds": 0, "maxConsecutiveFailures": 0}
-    start(marathon, **service, instances=1)
-    apps = [{**service, "id": "/shop/web", "healthChecks": [check]}, {**service, "id": "/shop/step", "runOnce": {}}]
-    assert marathon.ask("PUT", "/v2/groups/shop", {"apps": apps}).status == 200
+    assert marathon.ask("PUT", "/v2/stacks/shop", {"apps": [web]}).status == 200
+    wait_for(lambda: marathon.get("/v2/stacks/shop/releases/1")["state"] == "succeeded")
+    apps = [{**web, "healthChecks": [check]}, {**service, "id": "/shop/step", "runOnce": {}}]
+    assert marathon.ask("PUT", "/v2/stacks/shop", {"apps": apps}).status == 200
+    start(marathon, id="/shop/other", instances=0)
     page = pages(marathon, "/#/group/shop")
     page.expected.append("404.*/shop/step")  # A request for it may be under way when it is deleted.
     page.wait_text("Its health check fails.", "document.querySelector('#reasons [data-service=web]')", 30)
+    assert "/shop/other" in page.text("#others")
     wait_for(lambda: marathon.tasks("shop/step"))
 
-    # A rollback would delete what is no service.
     press(page, "Roll back", ".page-head")
     page.wait_text("step (deleted)", "document.querySelector('#differences')")
-    pod = {"id": "/shop/pod", "scaling": {"kind": "fixed", "instances": 0},
-           "containers": [{"name": "c", "resources": {"cpus": 0.1, "mem": 32}, "exec": {"command": {"shell": "true"}}}]}
-    marathon.change("POST", "/v2/pods", pod, status=201)
-    assert "Yes, interrupt the one-time step step" in page.text(ASKED)
-    assert not page.run("document.querySelector('dialog[open] form').checkValidity()")
-    page.click(ASKED + " input[required]")
     press(page, "Roll it back", ASKED)
-    page.wait_text("This group has more than the stack")
+    page.wait_text("Waiting", "document.querySelector('#newest')")
     assert marathon.tasks("shop/step")
-    assert marathon.ask("DELETE", "/v2/pods/shop/pod").status == 202
+    press(page, "Roll back", ".page-head")
+    page.click(ASKED + " [name=force]")
     press(page, "Roll it back", ASKED)
     page.wait_text("A stack with 1 service", timeout=30)
-
-    start(marathon, id="/shop/other", instances=0)
-    page.wait("document.querySelectorAll('#apps tr[data-row]').length == 2", "the list of apps")
+    assert "/shop/other" in page.text("#others")

@@ -4,6 +4,7 @@
 import functools
 import json
 import pathlib
+import subprocess
 import types
 
 import pytest
@@ -16,16 +17,21 @@ from harness import wait_for
 from lib import new_cluster
 from lib.dashboard_command import Dashboard
 from lib.ingress import Ingress, make_certificate
-from lib.oci_tasks import save_images
+from registry import Registry
 from secure import run_secure
 from test_invitation import HOST, SIBLING, invite, run_browser
 from test_secure_pages import GONE, find_other_port, wait_live
-from test_services import press
+from test_services import fill, press
 
 pytestmark = [pytest.mark.root, new_cluster.NEEDS_NAMESPACES]
 
+OWN = "carla.meseta.test"
 MARKUP = "<b id=injected>hello</b>"
 ASKED = "dialog[open]"
+ACTIONS = {name: name.capitalize() + "|release" for name in ("deploy", "edit", "restart", "stop", "start")} | {"rollback": "Rollback"}
+HISTORY = """[...document.querySelectorAll('#history .release')].map((row) => [
+    ...['.number', '.action', '.outcome', '.author', '.message'].map((part) => row.querySelector(part)?.innerText ?? null),
+    ...['.current', '.reason', 'button'].map((part) => row.querySelector(part)?.offsetWidth > 0)])"""
 SHOP = """
 name: shop
 services:
@@ -62,7 +68,7 @@ def make_cluster():
 
 @pytest.fixture(scope="module", name="certificate")
 def make_site_certificate(cluster):
-    path = make_certificate(cluster.path("site.pem"), HOST, SIBLING)
+    path = make_certificate(cluster.path("site.pem"), HOST, SIBLING, OWN)
     pathlib.Path(path).chmod(0o644)
     return path
 
@@ -73,8 +79,18 @@ def make_browser(certificate):
     yield from run_browser(certificate)
 
 
+@pytest.fixture(scope="module", name="registry")
+def make_registry(cluster):
+    registry = Registry(cluster.path("registry"))
+    try:
+        registry.push("plain", "latest", [imaged.make_base()])
+        yield registry
+    finally:
+        registry.close()
+
+
 @pytest.fixture(scope="module", name="lab")
-def make_lab(cluster):
+def make_lab(cluster, registry):
     """bob's stack waits for a larger node, so a deployment of another owner is always under way."""
     for lab in run_secure(cluster):
         new_cluster.found(lab)
@@ -84,7 +100,7 @@ def make_lab(cluster):
         node = lab.join("agent", address=netns.SUBNET + "1")
         node.start_door()
         node.start_agent(ip=node.address, hostname=node.address, resources="cpus:8;mem:8000;disk:2000", launcher=None, isolation=None,
-                         container_limits="mem,pids", docker_registry=save_images(cluster.path("images"), plain={}),
+                         container_limits="mem,pids", docker_registry="http://" + registry.address,
                          launcher_dir=imaged.find_programs(cluster), prefix=lab.prefix)
         lab.wait_for_roster()
         lab.mesos("bob", "secret", "set", "bobs_key", stdin="HUSH")
@@ -149,6 +165,21 @@ def tasks_of(lab, app):
     return {task["id"] for task in lab.service.get("/v2/apps" + app)["app"]["tasks"]}
 
 
+def check_history(lab, page, who, stack, *flags, say=str):
+    """The page lists what `mesos app versions` lists. Returns those releases."""
+    def read():
+        return json.loads(lab.mesos(who, "app", "versions", stack, "-o", "json", *flags))
+
+    def expect():
+        return [[say("Release {0}").format(one["number"]), say(ACTIONS[one["action"]]).split("|")[0], say(one["state"].capitalize()),
+                 one["author"], one.get("message"), one["isCurrent"], "reason" in one, one["canRollBack"]] for one in read()]
+
+    wait_for(lambda: read()[0]["state"] in ("succeeded", "failed"), 90, read)
+    expected = expect()
+    wait_for(lambda: page.run(HISTORY) == expected, 30, lambda: f"{expected} in {page.run(HISTORY)}")
+    return read()
+
+
 def check_a_healthy_stack(lab, page):
     wait_in(page, "#state", "Running", "A stack with 3 services", "Owner: ann")
     assert [row[:3] for row in page.rows("#services")] == [
@@ -189,15 +220,12 @@ def check_failures_and_rollbacks(lab, page):
     wait_in(page, "#reasons [data-service=migrate]", "Failing", "exited with status 1", "migrating to bad")
     wait_in(page, "#state", "Failing")
     look(page, "stack-failed-step")
-    press(page, "Restart", ".page-head")
-    wait_in(page, ASKED, "Its last deploy has not finished")
-    press(page, "Cancel", ASKED)
+    wait_in(page, "#newest", "Release 3", "Failed", "migrate: ")
 
     deploy(lab, "ann", "crash")
     wait_in(page, "#reasons [data-service=worker]", "Failing", "exited with status 3", "cannot reach the database")
-    wait_column(page, "#history", 1, ["Current", "Given up", "Earlier", "Earlier"])
     wait_in(page, "#logs", "cannot reach the database")
-    assert "Stop here" in page.text("#deployment") and "Roll back" not in page.text("#deployment")  # It would return to "bad".
+    assert "Roll back" not in (page.text("#deployment") or "")  # It would return to "bad".
     look(page, "stack-failing")
     press(page, "Roll back", ".page-head")
     wait_in(page, "#differences ins", "migrating to 2")
@@ -206,8 +234,7 @@ def check_failures_and_rollbacks(lab, page):
     press(page, "Roll it back", ASKED)
     wait_for(lambda: len(lab.service.get("/v2/deployments")) == 1 and "Running" in page.text("#state"), 90, lambda: page.text("main"))
     assert lab.mesos("ann", "app", "exec", "shop/web", "cat", "/site/index.html") == "2"
-    states = [line.split()[1] for line in lab.mesos("ann", "app", "versions", "shop").splitlines()[1:]]
-    wait_column(page, "#history", 1, [state.capitalize().replace("Given", "Given up") for state in states])
+    check_history(lab, page, "ann", "shop")
 
 
 def test_a_member_and_her_stack(lab, pages):
@@ -254,7 +281,7 @@ def test_uploads_that_remain_are_named(lab, pages):
     deploy(lab, "bob", "1", text="name: tiny\nservices: {app: {image: plain, deploy: {replicas: 0}, volumes: ['./site:/site:ro']}}")
     page = open_as(lab, pages, "bob", "/group/bob/tiny")
     page.call("Network.setBlockedURLs", urls=["*/page/secrets?owner=*"])
-    confirm(page, "Delete this stack", "Delete this stack", "compose.tiny.")
+    confirm(page, "Delete", "Delete this stack", "compose.tiny.")
     wait_in(page, "#leftovers", "these secrets of it remain: compose.tiny.")
 
 
@@ -314,7 +341,25 @@ def check_a_guests_jobs(lab, page):
     assert "HUSH" not in page.text("main") and page.text(".page-head button") is None
 
 
-def test_a_guest_and_her_projects_stack(lab, pages, certificate):
+def check_the_example_of_a_guest(lab, page, ingress, certificate):
+    def fetch():
+        site = f"{OWN}:{ingress.https_port}"
+        command = "curl", "-s", "--noproxy", "*", "--cacert", certificate, "--resolve", site + ":127.0.0.1", f"https://{site}/of-the-image"
+        return subprocess.run(command, capture_output=True, text=True, check=False).stdout
+
+    press(page, "New app")
+    press(page, "See what will change")
+    wait_in(page, "#field-ingress-0-host-problem", "must be a DNS name")
+    fill(page, "#field-ingress-0-host", OWN)
+    press(page, "See what will change")
+    press(page, "Start it")
+    wait_in(page, "#addresses", "https://" + OWN)
+    wait_for(lambda: fetch() == "yes", 60, "the example's site")
+    confirm(page, "Delete", "Delete this app")
+
+
+def test_a_guest_and_her_projects_stack(lab, pages, certificate, registry):
+    registry.push("nginx", "1.27", [imaged.make_base()], Entrypoint=["/bin/httpd", "-f", "-p", "80", "-h", "/"])
     ingress = Ingress(lab, certificate=certificate, dashboard=HOST, address="127.0.0.1")
     deploy(lab, "bob", "1", "--project=team", "--wait", text=SITE)
     deploy(lab, "bob", "2", "--project=team", "--wait", text=SITE)
@@ -329,6 +374,7 @@ def test_a_guest_and_her_projects_stack(lab, pages, certificate):
     assert "bob/" in page.text("#apps") and find_cut_cells(page, "#apps") == []
     check_a_guests_jobs(lab, page)
     page.click("#to-apps")
+    check_the_example_of_a_guest(lab, page, ingress, certificate)
 
     page.click(".tabs a[href='#/hosts']")
     wait_in(page, "#hosts", "/team/shop/web")
@@ -353,12 +399,11 @@ def test_a_guest_and_her_projects_stack(lab, pages, certificate):
     check_a_guests_service(page)
     wait_in(page, "#services", "worker")
     wait_in(page, "#logs", "serving 2")
-    before, step = tasks_of(lab, "/team/shop/web") | tasks_of(lab, "/team/shop/worker"), lab.service.get("/v2/apps/team/shop/migrate")
-    confirm(page, "Restart", "Restart", "These services restart: web, worker")
+    before = tasks_of(lab, "/team/shop/web") | tasks_of(lab, "/team/shop/worker")
+    confirm(page, "Restart", "Restart", "in the order of their dependencies")
     wait_for(lambda: before.isdisjoint(tasks_of(lab, "/team/shop/web") | tasks_of(lab, "/team/shop/worker")), 90, "new instances")
-    assert lab.service.get("/v2/apps/team/shop/migrate")["app"]["version"] == step["app"]["version"]
     page.wait("document.querySelector('#logs').innerText.split('serving 2').length == 5", "the new instances' lines", 60)
-    wait_column(page, "#history", 1, ["Current", "Earlier"])
+    assert [one["author"] for one in check_history(lab, page, "bob", "shop", "--project=team")] == ["carla", "bob", "bob"]
     look(page, "guest-stack")
     confirm(page, "Roll back", "Roll it back", "serving 1", where="#history")
     wait_in(page, "#logs", "serving 1")
@@ -371,9 +416,10 @@ def test_a_guest_and_her_projects_stack(lab, pages, certificate):
     deploy(lab, "bob", "crash", "--project=team", "--force", text=SITE)
     wait_in(page, "#reasons [data-service=worker]", "status 3", "cannot reach the database")
     look(page, "guest-stack-failing-pt")
-    confirm(page, "Apagar esta stack", "Apagar esta stack", "compose.shop.", "team.shop_data")
+    confirm(page, "Apagar", "Apagar esta stack", "compose.shop.", "team.shop_data")
     wait_for(lambda: "compose." not in lab.mesos("bob", "secret", "list", "--project=team"), 30, "the uploads to go")
-    page.wait("location.hash == '#/group/team'")
-    assert not lab.service.get("/v2/apps?id=/team/")["apps"] and "team.shop_data" in lab.mesos("admin", "volume", "list")
+    page.wait("location.hash == '#/'")
+    wait_for(lambda: not lab.service.get("/v2/apps?id=/team/")["apps"], 60, "the services to go")
+    assert "team.shop_data" in lab.mesos("admin", "volume", "list")
     page.click("#to-cluster")
     wait_in(page, "#reserved-disk", "MB")

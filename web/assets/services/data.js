@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What the services' page knows. /v2/events tells what changed; only that is asked for anew. The versions that pages
-// depend on (useLive, ../data.js) are an app's id, "apps", "deployments" and "queue".
+// depend on (useLive, ../data.js) are an app's id, "apps", "deployments", "queue" and "stacks".
 import { createStore } from '../lib.js';
 import { carry } from '../away.js';
 import { ApiError, errorOfChange, getJson, request } from '../data.js';
@@ -297,6 +297,7 @@ function open() {
     if (source.readyState === EventSource.CLOSED && !await goToLeader()) setTimeout(open, 3000);
   };
   for (const name of EVENTS) source.addEventListener(name, hear);
+  source.addEventListener('release_changed_event', () => touch(['stacks']));
   for (const name of EVENTS.filter((one) => one.startsWith('scheduler_'))) source.addEventListener(name, readStatus);
 }
 

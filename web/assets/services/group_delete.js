@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Deleting a group or a stack. The files beside a Compose file are its owner's secrets "compose.STACK.…".
+// Deleting a group. The files beside a Compose file are secrets of its owner, which the master keeps.
 // mesos-marathon leaves them, so the page removes them, as `mesos app delete` does.
 import { createStore, html, useStore } from '../lib.js';
 import { getJson, withQuery } from '../data.js';
@@ -10,10 +10,11 @@ import { t } from '../words.js';
 import { AskButton, isSameButVersion, listOf } from '../parts/ask.js';
 import { LostVolumes, groupHref, nameOf, parentOf, seconds, useForce, volumesOf } from './bits.js';
 import { call } from './data.js';
-import { groupPath, isService, mountsOf } from './stack_bits.js';
+import { groupPath, mountsOf } from './stack_bits.js';
 
 /**
  * @typedef {import('./stack_bits.js').App} App
+ * @typedef {import('./stack_bits.js').Stack} Stack
  * @typedef {{owner: string, name: string}} Secret
  * @typedef {{apps: string[], pods: string[], volumes: string[], kept: string[], uploads: Secret[], versions: string[][], version: string}} Content
  */
@@ -21,18 +22,21 @@ import { groupPath, isService, mountsOf } from './stack_bits.js';
 /** Which uploads could not be removed, and why. The question is gone by then, with the group's page. */
 const leftovers = createStore('');
 
-/** @type {(apps: App[]) => Promise<Secret[]>} */
-async function findUploads(apps) {
-  const stacks = apps.filter(isService).map((app) => ({ owner: app.user ?? 'root', prefix: `compose.${nameOf(parentOf(app.id))}.` }));
+/** @type {(stacks: Stack[]) => Promise<Secret[]>} also those that no release needs any more */
+export async function findUploads(stacks) {
   if (stacks.length === 0 || !reader.get()?.is_secure) return []; // An open cluster stores no secrets.
   /** @type {{secrets: Secret[]}} */
   const { secrets } = await getJson('/page/secrets');
-  return secrets.filter((one) => stacks.some(({ owner, prefix }) => one.owner === owner && one.name.startsWith(prefix)))
+  return secrets.filter((one) => stacks.some(({ id, user = 'root' }) => one.owner === user && one.name.startsWith(`compose.${nameOf(id)}.`)))
     .map(({ owner, name }) => ({ owner, name })).sort((a, b) => a.name.localeCompare(b.name));
 }
 
+/** @param {{of: Secret[]}} props */
+export const Uploads = ({ of }) => of.length > 0
+  && html`<p id="group-uploads">${t('These uploaded files are removed: {0}', listOf(of.map(({ name }) => name)))}</p>`;
+
 /** @type {(uploads: Secret[]) => Promise<void>} */
-async function removeUploads(uploads) {
+export async function removeUploads(uploads) {
   leftovers.set('');
   for (const [i, one] of uploads.entries()) {
     const error = await call('DELETE', withQuery('/page/secrets', one)).then(() => null, (reason) => reason);
@@ -51,7 +55,7 @@ export function Leftovers() {
 /** @type {(group: string) => Promise<Content>} all that goes with a group */
 async function readContent(group) {
   const { version } = await getJson(groupPath(group)); // first, so that it is no newer than the content
-  const [{ apps: allApps }, allPods] = await Promise.all([getJson('/v2/apps', { id: group }), getJson('/v2/pods')]);
+  const [{ apps: allApps }, allPods, { stacks }] = await Promise.all([getJson('/v2/apps', { id: group }), getJson('/v2/pods'), getJson('/v2/stacks')]);
   /** @type {App[][]} */
   const [apps, pods] = [allApps, allPods].map((all) => all.filter((/** @type {App} */ one) => one.id.startsWith(`${group}/`)));
   return {
@@ -59,7 +63,7 @@ async function readContent(group) {
     pods: pods.map((pod) => pod.id).sort(),
     volumes: [...apps, ...pods].flatMap(volumesOf).sort(),
     kept: [...new Set(apps.flatMap(mountsOf).map((one) => one.volume))].sort(),
-    uploads: await findUploads(apps),
+    uploads: await findUploads(stacks.filter((/** @type {Stack} */ one) => one.id.startsWith(`${group}/`))),
     versions: [...apps, ...pods].map((one) => [one.id, one.version]).sort(),
     version,
   };
@@ -72,17 +76,16 @@ function sayContent({ apps, pods, volumes, kept, uploads, versions }) {
     ${changed && html`<p>${t('Its content was last changed at {0}.', date(seconds(changed)))}</p>`}
     <p id="group-apps">${apps.length > 0 ? t('These apps end, and their definitions go: {0}', apps.join(', ')) : t('No app is in it.')}</p>
     ${pods.length > 0 && html`<p id="group-pods">${t('These pods end too, and their definitions go: {0}', pods.join(', '))}</p>`}
-    ${uploads.length > 0
-      && html`<p id="group-uploads">${t('These uploaded files are removed: {0}', listOf(uploads.map(({ name }) => name)))}</p>`}
+    <${Uploads} of=${uploads} />
     ${kept.length > 0 && html`<p id="kept-volumes">${t('These volumes are kept: {0}', kept.join(', '))}</p>`}`;
 }
 
-/** @param {{group: string, isStack?: boolean}} props A stack is deleted even during a deployment, as a failing one has. */
-export function DeleteGroup({ group, isStack = false }) {
+/** @param {{group: string}} props */
+export function DeleteGroup({ group }) {
   const force = useForce(false);
-  const text = isStack ? t('Delete this stack') : t('Delete this group');
+  const text = t('Delete this group');
   const send = async (/** @type {Content} */ { uploads }, /** @type {Content} */ { version }) => {
-    await force.call('DELETE', `${groupPath(group)}${isStack ? '?force=true' : ''}`, undefined, version);
+    await force.call('DELETE', groupPath(group), undefined, version);
     await removeUploads(uploads);
     location.hash = groupHref(parentOf(group));
   };

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The page of a stack: its addresses, why it fails, its services, volumes, use, logs and history.
-// A group that has other apps too gets the list of apps instead.
-import { html, useMemo, useStore } from '../lib.js';
+// A group that is no stack gets the list of apps instead.
+import { html, useStore } from '../lib.js';
 import { useLive } from '../data.js';
 import { setQuery } from '../router.js';
 import { amount, megabytes, number } from '../format.js';
@@ -14,15 +14,13 @@ import { AppAddresses } from './addresses.js';
 import { AppState, WORST, appHref, idOf, nameOf, trailOf, useMayChange } from './bits.js';
 import { isAppOutline } from './compare.js';
 import { store } from './data.js';
-import { DeleteGroup } from './group_delete.js';
 import List from './list.js';
 import { Logs, sourcesOf } from './logs.js';
 import { ownerName } from './owners.js';
-import { groupPath, keepsFailing, memoryOf, mountsOf, stateOfApp } from './stack_bits.js';
-import { findFormer, useDeploys } from './stack_deploys.js';
-import { History, RollbackButton } from './stack_history.js';
+import { StackActions } from './stack_actions.js';
+import { keepsFailing, memoryOf, mountsOf, stackPath, stateOfApp } from './stack_bits.js';
+import { History, ReleaseRow } from './stack_history.js';
 import { Reason } from './stack_reasons.js';
-import { RestartButton } from './stack_restart.js';
 import { Deployment } from './steps.js';
 import { keyOf, useGroupSums } from './use.js';
 import { UseCharts } from './use_charts.js';
@@ -30,6 +28,7 @@ import { VolumeState, findVolume, useVolumes, volumeHref } from './volume_bits.j
 
 /**
  * @typedef {import('./stack_bits.js').App} App
+ * @typedef {import('./stack_bits.js').Stack} Stack
  * @typedef {{id: string, mounts: string[], volume?: import('./volume_bits.js').Volume}} VolumeRow
  */
 
@@ -106,57 +105,70 @@ function StackLogs({ apps, chosen = '' }) {
 
 // ---- the page ----
 
-/** @param {{id: string, found: App[], query: Record<string, string>, reload: () => void}} props */
-function Stack({ id, found, query, reload }) {
+/** @param {{stack: Stack}} props The stack's changes leave them alone. */
+function OtherApps({ stack }) {
+  /** @type {string[]} */
+  const ids = [...useStore(store, (state) => state.apps)?.keys() ?? []].filter((id) => id.startsWith(`${stack.id}/`) && !stack.services.includes(id));
+  return ids.length > 0 && html`<p class="under" id="others"><span class="muted">${t('Also in this group, but not of the stack:')}</span>
+    ${ids.map((id) => html`<a key=${id} href=${appHref(id)}>${id}</a>`)}</p>`;
+}
+
+/** @param {{stack: Stack, found: App[], query: Record<string, string>, reload: () => void}} props */
+function StackPage({ stack, found, query, reload }) {
+  const { id, user, releases: [newest] } = stack;
   const { queue, deployments } = useStore(store);
   const sums = useGroupSums(id, found.some((app) => app.tasksRunning > 0));
   /** @type {App[]} */
   const apps = found.map((app) => ({ ...app, state: stateOfService(app, queue), measured: sums.get(keyOf(app.id)) }));
-  const { deploys, error } = useDeploys(id, apps);
-  const former = deploys && findFormer(deploys);
-  // A deployment's own rollback returns to the deploy before it, even if that was given up. The stack's rollback skips it.
-  const followsGivenUp = Boolean(former && deploys?.[1]?.givenUp);
+  const state = WORST.find((one) => apps.some((app) => app.state === one));
   const isOutline = apps.some(isAppOutline);
-  const mayChange = useMayChange(apps[0].user) && !isOutline;
+  const mayChange = useMayChange(user) && !isOutline;
   /** @type {App[]} */
   const own = deployments.filter((/** @type {App} */ one) => apps.some((app) => one.affectedApps.includes(app.id)));
   return html`<${PageHead} title=${id} trail=${trailOf(id)}>
-      <p class="under" id="state"><${AppState} state=${WORST.find((state) => apps.some((app) => app.state === state))} />
+      <p class="under" id="state">${state && html`<${AppState} state=${state} />`}
         <span>${tn(apps.length, 'A stack with {0} service', 'A stack with {0} services')}</span>
-        ${apps[0].user && html`<span class="muted">${t('Owner')}: ${ownerName(apps[0].user)}</span>`}</p>
+        ${user && html`<span class="muted">${t('Owner')}: ${ownerName(user)}</span>`}</p>
+      ${isOutline && html`<p id="outline" class="muted">
+        ${t('You see only the outline of another user’s work. Its commands, variables and other settings are hidden.')}</p>`}
       <${AppAddresses} apps=${apps} reload=${reload} hasNames />
-      ${mayChange && html`<div class="agent-actions"><${RestartButton} id=${id} />
-        ${former && html`<${RollbackButton} key=${former.version} id=${id} deploy=${former} />`}
-        <${DeleteGroup} group=${id} isStack /></div>`}
+      ${mayChange && html`<${StackActions} stack=${stack} hasStopped=${apps.some((app) => app.instancesBeforeStop > 0)} />`}
     <//>
+    ${newest && newest.state !== 'succeeded' && html`<div class="card" id="newest"><${ReleaseRow} release=${newest} /></div>`}
     <div id="reasons" class="stack">${apps.map((app) => html`<${Reason} key=${app.id} app=${app} />`)}</div>
     <${Section} id="services" title=${t('Services')} count=${apps.length}>
       <${DataTable} label=${t('Services of {0}', id)} rows=${apps} columns=${SERVICE_COLUMNS} sort="id" search=${false}
         rowHref=${(/** @type {App} */ app) => appHref(app.id)} /><//>
+    <${OtherApps} stack=${stack} />
     ${own.length > 0 && html`<${Section} id="deployment" title=${t('Deployment')}><div class="stack">
-      ${own.map((one) => html`<${Deployment} key=${one.id} deployment=${one} hasRollback=${!followsGivenUp} />`)}</div><//>`}
-    ${apps.some((app) => mountsOf(app).length > 0) && html`<${Volumes} apps=${apps} />`}
-    <${UseCharts} apps=${apps} parts=${apps.filter((app) => app.measured).map((app) => [nameOf(app.id), app.measured])} />
-    ${!isOutline && html`<${StackLogs} apps=${apps} chosen=${query.logs} />
-      <${History} id=${id} deploys=${deploys} error=${error} mayChange=${mayChange} />`}`;
+      ${own.map((one) => html`<${Deployment} key=${one.id} deployment=${one} hasRollback=${false} />`)}</div><//>`}
+    ${!isOutline && apps.some((app) => mountsOf(app).length > 0) && html`<${Volumes} apps=${apps} />`}
+    ${apps.length > 0 && html`<${UseCharts} apps=${apps} parts=${apps.filter((app) => app.measured).map((app) => [nameOf(app.id), app.measured])} />`}
+    ${!isOutline && html`<${StackLogs} apps=${apps} chosen=${query.logs} />`}
+    <${History} stack=${stack} mayChange=${mayChange} />`;
 }
 
-/** @param {{id: string, ids: string[], query: Record<string, string>}} props `ids` are those of its services */
-function LiveStack({ id, ids, query }) {
-  const path = `${groupPath(id)}/apps?embed=apps.tasks&embed=apps.lastTaskFailure`;
-  const { data, error, reload } = useLive(path, {}, { topics: [...ids, 'link'], keep: true });
-  const failure = error && html`<${Failure} error=${error} retry=${reload} />`;
-  if (data?.length > 0) return html`${failure}<${Stack} id=${id} found=${data} query=${query} reload=${reload} />`;
-  return html`<${PageHead} title=${id} trail=${trailOf(id)} />${failure || html`<${Skeleton} lines=${8} />`}`;
+const OF_STACKS = { topics: ['stacks', 'link'] };
+const APPS = '/v2/apps?embed=apps.tasks&embed=apps.lastTaskFailure&embed=apps.instancesBeforeStop';
+
+/** @param {{id: string, query: Record<string, string>}} props */
+function LiveStack({ id, query }) {
+  const one = useLive(stackPath(id), {}, OF_STACKS);
+  /** @type {string[]} */
+  const ids = one.data?.services ?? [];
+  const below = useLive(APPS, { id: `${id}/` }, { topics: [...ids, ...OF_STACKS.topics] });
+  const failed = [one, below].find(({ error }) => error);
+  const failure = failed && html`<${Failure} error=${failed.error} retry=${failed.reload} />`;
+  if (!one.data || !below.data) return html`<${PageHead} title=${id} trail=${trailOf(id)} />${failure ?? html`<${Skeleton} lines=${8} />`}`;
+  const found = below.data.apps.filter((/** @type {App} */ app) => ids.includes(app.id));
+  return html`${failure}<${StackPage} stack=${one.data} found=${found} query=${query} reload=${below.reload} />`;
 }
 
 /** @param {{params: {group: string}, query: Record<string, string>}} props */
 export default function Group({ params, query }) {
   const id = idOf(params.group);
-  const known = useStore(store, (state) => state.apps);
-  /** @type {{id: string, stack?: string}[]} */
-  const below = useMemo(() => [...known?.values() ?? []].filter((app) => app.id.startsWith(`${id}/`)), [known, id]);
-  const isStack = below.length > 0 && below.every((app) => app.stack === id);
-  if (!isStack) return html`<${List} params=${params} query=${query} />`;
-  return html`<${LiveStack} id=${id} ids=${below.map((app) => app.id)} query=${query} />`;
+  const { data, isLoading } = useLive('/v2/stacks', {}, OF_STACKS);
+  if (isLoading) return html`<${PageHead} title=${id} trail=${trailOf(id)} /><${Skeleton} lines=${6} />`;
+  if (data?.stacks.some((/** @type {Stack} */ one) => one.id === id)) return html`<${LiveStack} key=${id} id=${id} query=${query} />`;
+  return html`<${List} params=${params} query=${query} />`;
 }

@@ -1,15 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the pages of a stack and of an app read from an app. A stack is a group whose apps, its services, have the label MESOS_STACK.
+// What the pages of a stack and of an app read from the answers of /v2/stacks and /v2/apps. A stack's services are apps.
 import { seg } from '../router.js';
 import { megabytes } from '../format.js';
 import { t } from '../words.js';
 import { seconds, stateOf } from './bits.js';
 
-/** @typedef {Record<string, any>} App as /v2/apps shows it, with its tasks */
+/**
+ * @typedef {Record<string, any>} App as /v2/apps shows it, with its tasks
+ * @typedef {{number: number, action: string, state: string, version: string, author?: string, message?: string, reason?: string,
+ *   service?: string, isCurrent?: boolean, canRollBack?: boolean, restores?: number, supersededBy?: number, rolledBackBy?: number,
+ *   changes?: {service: string, change: string}[], notes?: string[], warnings?: string[]}} Release
+ * @typedef {{id: string, user?: string, services: string[], volumes?: string[], isStopped?: boolean,
+ *   rollbackTo?: number, releases: Release[]}} Stack Another owner's has only what is not optional here, and its user.
+ */
 
 /** @type {(id: string) => string} */
 export const groupPath = (id) => `/v2/groups${id.split('/').map(seg).join('/')}`;
+
+/** @type {(id: string) => string} */
+export const stackPath = (id) => `/v2/stacks${id.split('/').map(seg).join('/')}`;
+
+/** @type {(service: string, change: string) => string} */
+export function nameChange(service, change) {
+  if (change === 'changed') return service;
+  return change === 'added' ? t('{0} (added)', service) : t('{0} (deleted)', service);
+}
 
 /** @type {(app: App) => boolean} */
 export const isService = (app) => app.labels?.MESOS_STACK !== undefined;
