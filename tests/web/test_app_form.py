@@ -70,3 +70,14 @@ def test_a_stop_keeps_the_number_and_a_deletion_names_the_dependents(cluster, ma
     page.wait_text("These depend on it, and keep running without it: /shop/web")
     page.run("location.hash = '#/group/shpo'")
     page.wait_text("There is no stack /shpo")
+
+
+def test_a_scheduled_app_is_well_between_its_runs(cluster, master, pages):
+    marathon = Marathon(cluster, master).start()
+    assert marathon.ask("POST", "/v2/apps", {"id": "/dump", "cmd": "true", "schedule": {"cron": "0 3 29 2 *"}}).status == 201
+    page = pages(marathon, "/#/apps/dump")
+    page.wait_text("Scheduled", "document.querySelector('#state')")
+    assert "0 3 29 2 *" in page.text(".facts") and "Scale" not in page.text(".page-head")
+    press(page, "Edit")
+    page.wait("!!document.querySelector('[data-json]')")
+    assert "scheduleState" not in definition(page)

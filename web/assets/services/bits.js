@@ -93,9 +93,10 @@ export function FindOutput({ task, agent, framework }) {
 const STATES = {
   delayed: ['bad', t('Failing')], deploying: ['busy', t('Changing')], suspended: ['quiet', t('Stopped')],
   unhealthy: ['bad', t('Unhealthy')], running: ['good', t('Running')], starting: ['warn', t('Starting')], succeeded: ['good', t('Succeeded')],
+  scheduled: ['good', t('Scheduled')],
 };
 /** From the state that asks most for a look. */
-export const WORST = ['delayed', 'unhealthy', 'starting', 'deploying', 'running', 'suspended', 'succeeded'];
+export const WORST = ['delayed', 'unhealthy', 'starting', 'deploying', 'running', 'scheduled', 'suspended', 'succeeded'];
 export const stateText = (state) => STATES[state][1];
 
 /** Of a row of the list; `item` is what the queue has of it. */
@@ -106,6 +107,7 @@ export function stateOf(app, item) {
   if (app.once === 'succeeded') return 'succeeded';
   if (app.once === 'pending') return app.running > 0 ? 'running' : 'starting';
   if (app.instances === 0) return 'suspended';
+  if (app.isScheduled) return app.running > 0 ? 'running' : 'scheduled';
   return app.running >= app.instances ? 'running' : 'starting';
 }
 
@@ -263,7 +265,7 @@ export function AppActions({ app }) {
   const isDaemon = app.scheduler === 'daemon'; // once on every agent: there is no number to set
   return html`<div class="agent-actions">
     <a class="button" href=${href(`/edit${encoded(id)}`)}>${t('Edit')}</a>
-    ${!isDaemon && !app.runOnce && html`<${ScaleButton} id=${id} isChanging=${isChanging} count=${app.instances} subject=${subject}
+    ${!isDaemon && !app.runOnce && !app.schedule && html`<${ScaleButton} id=${id} isChanging=${isChanging} count=${app.instances} subject=${subject}
       body=${(instances) => ({ instances })} />`}
     <${RestartButton} app=${app} id=${id} isChanging=${isChanging} subject=${subject} />
     ${app.instances > 0 && !isDaemon && html`<${ChangeButton} id=${id} isChanging=${isChanging} text=${t('Stop')} title=${t('Stop {0}?', id)}

@@ -6,7 +6,7 @@ import { said, t } from '../words.js';
 
 const OTHERS = new Set(['version', 'versionInfo', 'tasks', 'tasksStaged', 'tasksRunning', 'tasksHealthy', 'tasksUnhealthy', 'deployments',
   'lastTaskFailure', 'earlierTaskFailures', 'taskStats', 'readinessCheckResults', 'ingressState', 'runOnceState',
-  'exitState', 'instancesBeforeStop']);
+  'exitState', 'instancesBeforeStop', 'scheduleState']);
 
 /** An app as it was defined, from an answer about it. */
 export const definitionOf = (app) => Object.fromEntries(Object.entries(app).filter(([name]) => !OTHERS.has(name)));

@@ -86,7 +86,7 @@ const rowOf = (app) => ({
   unhealthy: app.tasksUnhealthy, cpus: app.cpus, mem: app.mem, once: app.runOnceState?.state, isChanging: app.deployments.length > 0,
   hasAddress: app.ingress?.length > 0 || app.container?.portMappings?.some((one) => one.publishedPort !== undefined),
   stack: app.labels?.MESOS_STACK === undefined ? undefined : app.id.replace(/\/[^/]*$/, ''), hosts: app.ingress?.map((one) => one.host) ?? [],
-  dependencies: app.dependencies ?? [],
+  dependencies: app.dependencies ?? [], isScheduled: 'scheduleState' in app,
   labels: Object.entries(app.labels ?? {}).filter(([key]) => !OWN_LABELS.includes(key)).map(([key, value]) => (value === '' ? key : `${key}=${value}`)),
 });
 

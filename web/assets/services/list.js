@@ -40,7 +40,7 @@ function folderRows(apps, group) {
     folder.apps += 1;
     folder.isStack &&= app.stack === id;
     if (app.user && !folder.users.includes(app.user)) folder.users.push(app.user);
-    for (const name of SUMS) folder[name] += app[name];
+    for (const name of app.isScheduled ? [] : SUMS) folder[name] += app[name];
     folder.cpus += app.cpus * app.instances;
     folder.mem += app.mem * app.instances;
     if (app.measured) folder.measured = sumOf([folder.measured, app.measured]);
@@ -54,7 +54,7 @@ const SUMS = ['instances', 'running', 'staged', 'healthy', 'unhealthy'];
 /** The state that asks most for a look. */
 function FolderState({ states }) {
   const state = WORST.find((one) => states[one]);
-  const isAll = Object.keys(states).every((one) => one === state || (one === 'succeeded' && state === 'running'));
+  const isAll = Object.keys(states).every((one) => one === state || (['succeeded', 'scheduled'].includes(one) && state === 'running'));
   return html`<${AppState} state=${state} />${!isAll && html` <span class="muted">${number(states[state])}</span>`}`;
 }
 FolderState.isSearched = true;
@@ -89,7 +89,7 @@ const columns = (group, isFlat, hasOwners) => [
   },
   {
     key: 'running', title: t('Running'), width: '8rem', hide: 'phone', align: 'end', sort: true, descends: true,
-    cell: (row) => !row.once && t('{0} of {1}', number(row.running), number(row.instances)),
+    cell: (row) => !row.once && !row.isScheduled && t('{0} of {1}', number(row.running), number(row.instances)),
   },
   { key: 'health', title: t('Health'), width: '7rem', hide: 'phone', sort: (row) => (row.instances ? row.healthy / row.instances : 1), cell: (row) => html`<${HealthBar} of=${row} />` },
   ...measuredColumns(),

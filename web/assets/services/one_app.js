@@ -101,7 +101,7 @@ function App({ app, warnings, reload, query }) {
   const failures = html`<${Failures} isOutline=${isAppOutline(app)} failures=${app.lastTaskFailure ? [app.lastTaskFailure, ...app.earlierTaskFailures ?? []] : []} />`;
   return html`<${PageHead} title=${app.id} trail=${trailOf(app.id)}>
       <p class="under" id="state"><${AppState} state=${state} /> ${once ? !isAppOutline(app) && html`<${SandboxLinks} agent=${once.slaveId} task=${once.taskId} />`
-    : html`<span>${t('{0} of {1} running', number(app.tasksRunning), number(app.instances))}</span>`}</p>
+    : !app.scheduleState && html`<span>${t('{0} of {1} running', number(app.tasksRunning), number(app.instances))}</span>`}</p>
       <${AppAddresses} apps=${[app]} reload=${reload} />
       <${AppActions} app=${app} />
     <//>
@@ -111,6 +111,7 @@ function App({ app, warnings, reload, query }) {
       [t('GPUs'), app.gpus || null], [t('Image'), app.container?.docker?.image], [t('Digest'), digestOf(app)],
       [t('Pull'), pulling && `${pulling.pull} (${pulling.nodeName ?? pulling.host})`], [t('Command'), app.cmd && html`<${Code}>${app.cmd}<//>`],
       [t('Service ports'), (app.portDefinitions ?? app.container?.portMappings ?? []).map((one) => one.port ?? one.servicePort).filter(Boolean).join(', ')],
+      [t('Schedule'), app.schedule?.cron], [t('Next run'), app.scheduleState?.nextRunAt && date(seconds(app.scheduleState.nextRunAt))],
       [t('Volumes'), mounts.length > 0 ? html`<${Mounts} of=${mounts} />` : null],
     ]} />
     ${deployment && html`<${Section} id="deployment" title=${t('Deployment')}><${Deployment} key=${deployment.id} deployment=${deployment} /><//>`}

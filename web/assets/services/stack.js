@@ -45,7 +45,7 @@ const SERVICE_COLUMNS = [
   { key: 'id', title: t('Service'), width: '11%', sort: true, cell: (app) => nameOf(app.id) },
   { key: 'state', title: t('State'), width: '9rem', phone: '7.8rem', cell: (app) => html`<${AppState} state=${app.state} />` },
   { key: 'running', title: t('Running'), width: '7.5rem', hide: 'phone',
-    cell: (app) => (app.runOnce ? t('one-time') : t('{0} of {1}', number(app.tasksRunning), number(app.instances))) },
+    cell: (app) => (app.runOnce ? t('one-time') : app.schedule?.cron ?? t('{0} of {1}', number(app.tasksRunning), number(app.instances))) },
   { key: 'image', title: t('Image'), hide: 'phone', hint: (app) => `${app.container?.docker?.image ?? ''} ${digestOf(app)}`,
     cell: (app) => html`${app.container?.docker?.image} <code class="muted">${digestOf(app).slice(0, 19)}</code>` },
   { key: 'nodes', title: t('Nodes'), width: '10%', hide: 'narrow', cell: nodesOf },

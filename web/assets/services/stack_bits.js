@@ -36,11 +36,11 @@ export const mountsOf = (app) => app.container?.volumes?.filter((/** @type {{vol
 /** @type {(app: App, item?: object) => string} `item` is what the launch queue has of it */
 export const stateOfApp = (app, item) => stateOf({
   once: app.runOnceState?.state, isChanging: app.deployments.length > 0, instances: app.instances,
-  running: app.tasksRunning, unhealthy: app.tasksUnhealthy,
+  running: app.tasksRunning, unhealthy: app.tasksUnhealthy, isScheduled: 'scheduleState' in app,
 }, item);
 
 /** @type {(state: string) => boolean} Then its failures are history. */
-export const isWell = (state) => ['running', 'suspended', 'succeeded'].includes(state);
+export const isWell = (state) => ['running', 'scheduled', 'suspended', 'succeeded'].includes(state);
 
 /** @type {(app: App, task: {version: string}) => boolean} whether the task has the app's present definition */
 const isCurrent = (app, task) => seconds(task.version) >= seconds(app.versionInfo?.lastConfigChangeAt ?? app.version);
@@ -57,6 +57,7 @@ export function findFailure({ lastTaskFailure: failure, version, versionInfo }) 
 export function keepsFailing(app) {
   const failedAt = seconds(findFailure(app)?.timestamp);
   const current = app.tasks.filter((/** @type {App & {version: string}} */ task) => task.state === 'TASK_RUNNING' && isCurrent(app, task));
+  if (app.scheduleState) return app.scheduleState.lastRun?.state === 'failed';
   return failedAt > 0 && current.length < app.instances && current.every((/** @type {App} */ task) => seconds(task.startedAt) < failedAt);
 }
 

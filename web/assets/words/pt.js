@@ -412,6 +412,7 @@ export default {
   'Search on this page, or all apps': 'Buscar nesta página, ou em todos os apps',
   'Search {0}': 'Buscar em {0}',
   'Secret': 'Segredo',
+  'Scheduled': 'Agendado',
   'Secrets': 'Segredos',
   'See what will change': 'Ver o que vai mudar',
   'Send': 'Enviar',
