@@ -27,7 +27,7 @@ export const REASONS = {
   Resources: t('Waits for resources'), Held: t('Is held'), Dependency: t('Waits for another job'), MaxRunning: t('Waits for its turn'),
   DependencyNeverSatisfied: t('Its condition cannot come true'), RetryDelay: t('Waits for its retry'),
   FilesNodeDown: t('Waits for its files'),
-  InvalidAccount: t('Its user is removed or held'), BeginTime: t('Waits for its time'), Priority: t('Waits for earlier jobs'),
+  InvalidAccount: t('Its user was removed, or is held after a restore'), BeginTime: t('Waits for its time'), Priority: t('Waits for earlier jobs'),
   UserLimit: t('Its user is at a limit'), Maintenance: t('Waits for the end of maintenance'), Reservation: t('Waits because of a reservation'),
   Volume: t('Waits for its volume'),
   PartitionAccess: t('Is not admitted to its partition'), PartitionTimeLimit: t('Exceeds the time limit of its partition'),

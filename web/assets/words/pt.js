@@ -614,7 +614,7 @@ export default {
   'Waits for its volume': 'Espera o seu volume',
   'Is not admitted to its partition': 'A sua partição não admite o seu usuário',
   'Exceeds the time limit of its partition': 'Excede o limite de tempo da sua partição',
-  'Its user is removed or held': 'O seu usuário está removido ou retido',
+  'Its user was removed, or is held after a restore': 'O seu usuário foi removido, ou está retido após uma restauração',
   'Waits for its time': 'Espera a hora marcada',
   'Only nodes that cannot start it have room': 'Só há espaço em nós que não conseguem iniciá-lo',
   'Only their owner’s tasks get the values. To set one: {0}': 'Só as tarefas do dono recebem os valores. Para definir um: {0}',
