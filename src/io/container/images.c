@@ -88,6 +88,7 @@ struct pull {
     int64_t start; // monotonic
     struct list queue_link;
     struct list waiters; // image_wait.link
+    struct list late;    // likewise: they came after it had resolved its tag, and get the next pull
 };
 
 struct image *image_hold(struct image *image)
@@ -372,6 +373,9 @@ static void follow(struct pull *pull)
     LIST_FOREACH (&pull->waiters, struct image_wait, link, wait)
         if (wait->on_progress != NULL)
             wait->on_progress(wait, digest, show_progress(pull));
+    LIST_FOREACH (&pull->late, struct image_wait, link, wait)
+        if (wait->on_progress != NULL)
+            wait->on_progress(wait, NULL, show_progress(pull));
 }
 
 static void on_progress_due(struct timer *timer, struct instant)
@@ -455,6 +459,11 @@ static void tell(struct pull *pull, struct image *image, const struct error *err
         struct image_wait *wait = LIST_ENTRY(pull->waiters.next, struct image_wait, link);
         list_remove(&wait->link);
         wait->on_brought(wait, image, image == NULL ? err : NULL);
+    }
+    while (!list_is_empty(&pull->late)) {
+        struct image_wait *wait = LIST_ENTRY(pull->late.next, struct image_wait, link);
+        list_remove(&wait->link);
+        images_bring(pull->images, pull->name, false, pull->asker, pull->config, wait);
     }
     pull_free(pull);
 }
@@ -578,11 +587,16 @@ void images_bring(struct images *images, const char *name, bool is_cached, enum 
         pull->is_cached = is_cached;
         pull->asker = asker;
         list_init(&pull->waiters);
+        list_init(&pull->late);
         list_init(&pull->queue_link);
         map_put(&images->pulls, pull->key, pull);
         list_append(&images->queue, &pull->queue_link);
     }
-    list_append(&pull->waiters, &wait->link);
+    // A push may have come since the pull has asked the registry.
+    if (pull->program != NULL)
+        take_lines(&pull->progress, program_errors(pull->program), NULL);
+    bool is_late = !is_cached && strchr(name, '@') == NULL && pull->progress.digest[0] != '\0';
+    list_append(is_late ? &pull->late : &pull->waiters, &wait->link);
     pull->is_told = false;
     start_next(images);
 }

@@ -118,6 +118,22 @@ def test_a_deploy_takes_the_nodes_copy_while_the_registry_is_down(cluster, maste
     wait_for(lambda: first in read("web").get("lastTaskFailure", {}).get("message", ""), 30, lambda: str(read("web")))
 
 
+def test_a_deploy_gets_a_push_that_came_while_the_node_pulls_the_former(cluster, master, registry):
+    start_agent(cluster, master, registry, "127.0.0.1", docker_config=registry.login)
+    service = Marathon(cluster, master, default_runtime="oci").start()
+    mesos = connect(cluster, master, service)
+    pushed = {}
+    registry.gate.clear()
+    for name in "early", "late":
+        pushed[name] = registry.push(name)
+        deploy(cluster, mesos, {"id": name, "cmd": TELL, "container": {"docker": {"image": "app"}}})
+        wait_for(lambda name=name: any("Pulling layer" in task.get("pull", "") for task in service.tasks(name)), 30, "the pull")
+    registry.gate.set()
+    wait_for(lambda: not service.get("/v2/deployments"), 40, "both apps")
+    assert {name: service.get("/v2/apps/" + name)["app"]["versionInfo"]["imageDigest"] for name in pushed} == pushed
+    assert registry.asked.count("blobs/" + digest(BASE)) == 1
+
+
 def test_a_job_array_has_one_image(cluster, master, registry):
     start_agent(cluster, master, registry, "127.0.0.1", docker_config=registry.login)
     service = Marathon(cluster, master).start()
