@@ -72,7 +72,7 @@ def test_a_new_app_by_form(marathon, pages):
     page.wait("document.querySelector('#json-trouble').innerText != ''")
     fill(page, "[data-json]", json.dumps(WEB))
     page.wait("document.querySelector('#field-id').value == '/shop/web'")
-    assert page.run("[...document.querySelectorAll('.pair input')].map((i) => i.value)")[-2:] == ["tier", "front"]
+    assert page.run("[...document.querySelectorAll('.pair input, .pair textarea')].map((i) => i.value)")[-2:] == ["tier", "front"]
     press(page, "See what will change")
     page.wait_text("Launch /shop/web", "document.querySelector('#review')")
     assert marathon.get("/v2/apps") == {"apps": []}
