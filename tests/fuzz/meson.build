@@ -64,6 +64,7 @@ fuzz_targets = {
   'seccomp': [container_dep],
   'sentences': [model_dep],
   'slurm': [slurm_dep],
+  'stacks': [marathon_dep],
   'stamp': [marathon_dep],
   'task_texts': [container_dep],
   'text_parsers': [base_dep],

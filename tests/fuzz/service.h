@@ -42,7 +42,8 @@ static void publish(void *ctx, const char *type, const struct buf *json)
     (void)json;
 }
 
-static struct marathon *start(struct map *stored)
+// Returns NULL if the core refuses the records.
+static struct marathon *try_start(struct map *stored)
 {
     static const struct marathon_effects effects = {
         .apply = apply, .call = call, .is_heard = is_heard, .publish = publish};
@@ -55,8 +56,15 @@ static struct marathon *start(struct map *stored)
         if (entry->value != NULL)
             items[count++] = (struct marathon_item){
                 .key = entry->key, .value = entry->value, .size = strlen(entry->value)};
-    CHECK(marathon_recover(core, items, count, now, NULL) == 0);
+    int result = marathon_recover(core, items, count, now, NULL);
     mem_free(items);
+    return result == 0 ? core : marathon_free(core);
+}
+
+static struct marathon *start(struct map *stored)
+{
+    struct marathon *core = try_start(stored);
+    CHECK(core != NULL);
     return core;
 }
 

@@ -236,9 +236,10 @@ static bool plan_rollback(struct plan *p)
             .digest = json_tree_get(one, "digest")->text,
             .skips_step = json_tree_is_true(one, "stepDone"),
         };
-        if (change.definition == NULL || (app != NULL && !map_has(&r->stack->services, app->id))) {
+        bool is_damaged = change.definition == NULL || !id_is_in(one->key, r->stack->id);
+        if (is_damaged || (app != NULL && !map_has(&r->stack->services, app->id))) {
             marathon_answer_error(c->answer, 409, "%s cannot be restored, since %s", one->key,
-                                  app != NULL ? "another app has its id" : "its record is damaged");
+                                  is_damaged ? "its record is damaged" : "another app has its id");
             return false;
         }
         const struct json_tree *had = json_tree_get(r->numbers, one->key);

@@ -132,7 +132,7 @@ void stack_trim(struct stack *s)
         if (is_beyond && may_drop(r))
             release_free(r);
     }
-    if (s->user == NULL || stack_newest(s)->rights != MARATHON_MEMBER)
+    if (s->user == NULL || stack_newest(s) == NULL || stack_newest(s)->rights != MARATHON_MEMBER)
         return;
     for (struct release *r; (r = find_excess(m, s->user)) != NULL;)
         release_free(r);

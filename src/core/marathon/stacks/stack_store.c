@@ -150,6 +150,19 @@ static int find_name(const char *const *names, int count, const char *name)
     return count;
 }
 
+// Returns whether the state machine can go on with the release.
+static bool is_whole(const struct release *r)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    JSON_TREE_FOREACH (r->volumes, name)
+        if (name->text == NULL)
+            return false;
+    if (r->state > RELEASE_WAITING)
+        return true;
+    return r->action == ACTION_DEPLOY ? doc_parse(arena, r->body ?: "") != NULL
+                                      : r->action != ACTION_EDIT;
+}
+
 static int read_release(struct marathon *m, const struct stored_record *record, struct error *err)
 {
     const struct json_tree *json = record->json;
@@ -170,9 +183,9 @@ static int read_release(struct marathon *m, const struct stored_record *record, 
         read_member(one, json, r->arena, (char *)r + one->offset);
     r->body = mem_strdup(json_tree_get(json, "body")->text);
     AUTO_FREE char *content = doc_print(json_tree_get(json, "content"));
-    if (content != NULL)
+    if (json_tree_get(json, "content")->type == JSON_TREE_OBJECT)
         release_set_content(r, content);
-    return 0;
+    return is_whole(r) ? 0 : error_set(err, -EBADMSG, "its request is damaged");
 }
 
 const struct stored_kind stored_release = {
