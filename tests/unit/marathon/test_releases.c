@@ -2,6 +2,7 @@
 //
 // The releases of a stack: db, a step that needs it, and web, which needs the step.
 
+#include "image_stories.h"
 #include "member_stories.h"
 
 #define SERVICE "'cpus':0.1,'portDefinitions':[],'labels':{'MESOS_STACK':'s'}"
@@ -47,6 +48,13 @@ static void run(struct world *w, int seconds)
                 world_end_task(w, t, TASK(FINISHED));
         }
     }
+}
+
+static void fail_tasks(struct world *w, const char *command)
+{
+    for (struct world_task *t = w->tasks; t < w->tasks + w->task_count; t++)
+        if (!t->is_over && strcmp(t->info->command->value, command) == 0)
+            world_end_task(w, t, TASK(FAILED));
 }
 
 static void expect_history(struct world *w, const char *wanted)
@@ -214,6 +222,124 @@ static void test_a_late_crash_loop_is_rolled_back(void **state)
     world_close(w);
 }
 
+static void test_an_edit_of_an_idle_service_proves_no_release(void **state)
+{
+    struct world world, *w = &world;
+    open_stack(w, state);
+    deploy(w, "", "1", "bad");
+    run(w, 10);
+    expect_answer(w, "PATCH", "/v2/apps/s/web?force=true", "{'instances':0}", 200, "");
+    run(w, 10);
+    expect_answer(w, "PATCH", "/v2/apps/s/web?force=true", "{'env':{'A':'b'}}", 200, "");
+    run(w, 10);
+    expect_at(w, "/v2/stacks/s/releases/3", "{'state':'succeeded','isGood':false}");
+    world_close(w);
+}
+
+static void test_a_refused_release_gives_way_to_the_rollback_that_it_superseded(void **state)
+{
+    struct world world, *w = &world;
+    open_stack(w, state);
+    deploy(w, UNDOES "'watchSeconds':1,", "slow", "two");
+    for (int i = 0; i < 3; i++) {
+        run(w, 4);
+        world_end_task(w, world_task(w, "/s/db", 0), TASK(FAILED));
+    }
+    run(w, 1);
+    expect_history(w, "rollback waiting, deploy failed, deploy succeeded");
+    expect_answer(w, "PUT", "/v2/stacks/s",
+                  "{'removeOrphans':true,'apps':[{'id':'new','cmd':'x'," SERVICE "}]}", 200, "");
+    expect_answer(w, "PUT", "/v2/apps/s/new", "{'cmd':'x','instances':0}", 201, "");
+    world_end_task(w, world_task(w, "/s/step", 0), TASK(FAILED));
+    run(w, 40);
+    expect_history(w, "rollback succeeded, deploy refused, rollback superseded, deploy failed, "
+                      "deploy succeeded");
+    expect_web(w, 2, "one");
+    world_close(w);
+}
+
+static void test_a_waiting_release_ends_no_instance_that_serves_alone(void **state)
+{
+    struct world world, *w = &world;
+    open_stack(w, state);
+    deploy(w, "", "1", "two");
+    run(w, 1);
+    w->holds_tasks = true;
+    fail_tasks(w, "one");
+    deploy(w, "", "slow", "three");
+    run(w, 1);
+    expect_web(w, 2, "two");
+    world_close(w);
+}
+
+static void test_a_failed_release_can_still_succeed(void **state)
+{
+    struct world world, *w = &world;
+    open_stack(w, state);
+    deploy(w, "'watchSeconds':1,", "1", "two");
+    for (int i = 0; i < 10; i++) {
+        run(w, 1);
+        fail_tasks(w, "two");
+    }
+    expect_history(w, "deploy failed, deploy succeeded");
+    run(w, 30);
+    expect_history(w, "deploy succeeded, deploy succeeded");
+    expect_web(w, 2, "two");
+    world_close(w);
+}
+
+static void test_a_clock_that_is_set_back_delays_no_rollback(void **state)
+{
+    struct world world, *w = &world;
+    open_stack(w, state);
+    w->now.wall -= 3600 * NS_PER_S;
+    deploy(w, UNDOES, "1", "bad");
+    run(w, 30);
+    expect_history(w, "rollback succeeded, deploy failed, deploy succeeded");
+    world_close(w);
+}
+
+static void pull(struct world *w)
+{
+    expect_answer(w, "PUT", "/v2/stacks/s",
+                  "{'pull':true,'apps':[{'id':'web','cmd':'x'," SERVICE "," WITH_IMAGE "}]}", 200,
+                  "");
+}
+
+// Returns the task that resolves the tag for release 2.
+static struct world_task *open_lookup(struct world *w, void **state)
+{
+    open_world_with_images(w, state);
+    pull(w);
+    run_with_push(w, 5, 1);
+    pull(w);
+    world_pass(w, 1);
+    assert_int_equal(w->task_count, 2);
+    return &w->tasks[1];
+}
+
+static void test_a_release_takes_no_digest_from_before_its_request(void **state)
+{
+    struct world world, *w = &world;
+    struct world_task *lookup = open_lookup(w, state);
+    pull(w);
+    pull_and_start(w, lookup, 2);
+    run_with_push(w, 10, 3);
+    expect_history(w, "deploy succeeded, deploy superseded, deploy succeeded");
+    assert_string_equal(world_task(w, "/s/web", 0)->digest, digest_of_push(w, 3));
+    world_close(w);
+}
+
+static void test_a_lost_lookup_is_repeated(void **state)
+{
+    struct world world, *w = &world;
+    world_end_task(w, open_lookup(w, state), TASK(DROPPED));
+    run_with_push(w, 10, 2);
+    expect_history(w, "deploy succeeded, deploy succeeded");
+    assert_string_equal(world_task(w, "/s/web", 0)->digest, digest_of_push(w, 2));
+    world_close(w);
+}
+
 static void test_a_restart_goes_in_order_with_one_watch(void **state)
 {
     struct world world, *w = &world;
@@ -329,6 +455,13 @@ int main(void)
         cmocka_unit_test(test_a_stopped_service_proves_no_release),
         cmocka_unit_test(test_a_service_that_is_scaled_during_a_step_has_its_own_verdict),
         cmocka_unit_test(test_a_late_crash_loop_is_rolled_back),
+        cmocka_unit_test(test_an_edit_of_an_idle_service_proves_no_release),
+        cmocka_unit_test(test_a_refused_release_gives_way_to_the_rollback_that_it_superseded),
+        cmocka_unit_test(test_a_waiting_release_ends_no_instance_that_serves_alone),
+        cmocka_unit_test(test_a_failed_release_can_still_succeed),
+        cmocka_unit_test(test_a_clock_that_is_set_back_delays_no_rollback),
+        cmocka_unit_test(test_a_release_takes_no_digest_from_before_its_request),
+        cmocka_unit_test(test_a_lost_lookup_is_repeated),
         cmocka_unit_test(test_a_restart_goes_in_order_with_one_watch),
         cmocka_unit_test(test_a_delete_ends_dependents_first_and_only_services),
         cmocka_unit_test(test_only_its_own_deploys_expire_its_history),

@@ -296,7 +296,11 @@ void deployed_lose_task(struct instance *i)
 static void end_pull(struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     struct deployed *own = deployed(i->app);
-    if (i->configured_at == own->lookup.configured_at) {
+    const struct outcome outcome = outcome_of(i, status);
+    bool is_lookup = i->configured_at == own->lookup.configured_at;
+    if (is_lookup && outcome.is_lost && !outcome.is_unstartable) {
+        own->lookup.is_launched = false; // the registry was not asked
+    } else if (is_lookup) {
         own->lookup.cause = status_cause(status);
         mem_free(own->lookup.failure);
         own->lookup.failure = mem_strdup(

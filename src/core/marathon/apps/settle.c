@@ -498,6 +498,11 @@ static void limit_extra(struct marathon *m, struct app *app)
         stop_some(m, app, 1, is_unproven);
 }
 
+static bool is_unready(const struct instance *i)
+{
+    return instance_is_alive(i) && !instance_seems_ready(i);
+}
+
 // Call while a change cannot begin. Replaces the instances that are lost with their nodes, and ends
 // the surplus if those return.
 static void keep_old(struct marathon *m, struct app *app)
@@ -507,7 +512,8 @@ static void keep_old(struct marathon *m, struct app *app)
     if (kept == 0 || app->current.spec.is_daemon)
         return;
     app_add_instances(app, above(kept, alive));
-    stop_some(m, app, above(alive, most), instance_is_alive);
+    stop_some(m, app, above(alive, most), is_unready); // before those of a superseded release
+    stop_some(m, app, above(app_count_alive(app), most), instance_is_alive);
 }
 
 // Nothing happens when a new instance has run long enough, so a timer settles the app then.

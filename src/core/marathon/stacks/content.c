@@ -152,15 +152,26 @@ struct release *stack_last_good(const struct stack *s)
     return NULL;
 }
 
+static bool is_in(const struct json_tree *content, const struct app *app, struct arena *arena)
+{
+    const struct json_tree *one = json_tree_get(content, app->id);
+    const Marathon__App *had = definition_load(arena, json_tree_get(one, "definition"));
+    return had != NULL && !service_differs(app, had, json_tree_get(one, "digest")->text);
+}
+
+bool release_has_service(const struct release *r, const struct app *app)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    return r != NULL && (r->content == NULL || is_in(doc_parse(arena, r->content), app, arena));
+}
+
 static bool is_deployed(const struct release *r)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     const struct json_tree *content = doc_parse(arena, r->content);
     size_t count = 0;
     SERVICES_FOREACH (r->stack, app) {
-        const struct json_tree *one = json_tree_get(content, app->id);
-        const Marathon__App *had = definition_load(arena, json_tree_get(one, "definition"));
-        if (had == NULL || service_differs(app, had, json_tree_get(one, "digest")->text))
+        if (!is_in(content, app, arena))
             return false;
         count++;
     }

@@ -148,6 +148,7 @@ static void ask(const struct stack *s, const char *image, struct lookup *l)
     l->has_ended = !may_come;
     if (chosen == NULL)
         return;
+    deployed(chosen)->lookup.configured_at = 0; // one that is under way may miss a newer push
     prepull_look_up(chosen,
                     text_is_equal(image_of(chosen->current.definition), image) ? NULL : image);
     l->service = arena_strdup(s->lookups->arena, chosen->id);

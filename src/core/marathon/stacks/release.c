@@ -288,6 +288,7 @@ static void apply(struct release *r)
 // Returns false if a volume stays, which has failed the release.
 static bool remove_volumes(struct release *r)
 {
+    bool are_removed = true;
     JSON_TREE_FOREACH (r->volumes, name) {
         AUTO_FREE char *path = mem_printf("/v2/volumes/%s", name->text);
         struct replay p;
@@ -295,21 +296,26 @@ static bool remove_volumes(struct release *r)
             continue;
         if (replay_begin(&p, r, "DELETE", path))
             rest_volumes(&p.call);
+        are_removed &= p.answer.status < 300;
         replay_end(&p, r, p.answer.status < 300, RELEASE_FAILED);
     }
-    return r->state != RELEASE_FAILED;
+    return are_removed;
 }
 
-// Returns whether a service was stopped or scaled to 0, so that its definition proves nothing.
+// Returns whether a service was stopped or scaled to 0, so that its definition proves nothing. Only
+// a deploy can mean that number: an edit or a rollback merely keeps it.
 static bool has_idle_service(const struct stack *s)
 {
     const struct release *current = stack_current(s);
     const struct release *target = stack_find_release(s, WIRE_GET(current, restores));
-    SERVICES_FOREACH (s, app)
-        if (current != NULL && service_has_number(app) && app->current.spec.instances == 0 &&
-            (deployed(app)->instances_before_stop > 0 ||
-             deployed(app)->scaled_at > current->version))
+    SERVICES_FOREACH (s, app) {
+        if (current == NULL || !service_has_number(app) || app->current.spec.instances > 0)
+            continue;
+        if (deployed(app)->instances_before_stop > 0 ||
+            deployed(app)->scaled_at > current->version ||
+            (current->action != ACTION_DEPLOY && !release_has_service(stack_last_good(s), app)))
             return !WIRE_GET(target, is_good);
+    }
     return false;
 }
 
@@ -337,6 +343,8 @@ static void judge(struct release *r)
     }
     if (r->state == RELEASE_FAILED && (r->action == ACTION_DELETE || has_idle_service(r->stack)))
         return;
+    r->begun_at = r->begun_at ?: r->version;
+    marathon_age_ms(r->stack->marathon, &r->begun_at);
     const struct verdict verdict = release_judge(r, arena);
     if (verdict.kind == VERDICT_READY)
         succeed(r);
@@ -401,6 +409,14 @@ static bool forget_if_deleted(struct stack *s)
     return true;
 }
 
+// A rollback that was superseded while it waited comes again, if its successor changes nothing.
+static bool needs_rollback(const struct release *active)
+{
+    const struct release *tried = stack_find_release(active->stack, active->rolled_back_by);
+    return active->state == RELEASE_FAILED && active->rolls_back &&
+           stack_pending(active->stack) == NULL && WIRE_GET(tried, state) != RELEASE_REFUSED;
+}
+
 static void stack_advance(struct stack *s)
 {
     struct marathon *m = s->marathon;
@@ -409,8 +425,7 @@ static void stack_advance(struct stack *s)
     struct release *active = stack_active(s);
     if (active != NULL)
         judge(active);
-    if (active != NULL && active->state == RELEASE_FAILED && active->rolls_back &&
-        active->rolled_back_by == 0 && stack_pending(s) == NULL)
+    if (active != NULL && needs_rollback(active))
         roll_back(active);
     struct release *pending = stack_pending(s);
     if (pending != NULL && pending->state == RELEASE_RESOLVING)

@@ -73,6 +73,7 @@ static void look_at_service(struct rest_call *c, const struct stack *s, const ch
         return;
     if (since == NULL || marathon_parse_time(since, &terms.since) < 0)
         terms.since = app->current.time;
+    terms.begun_at = terms.since;
     terms.watch_ms = watch_s != WATCH_DEFAULT ? watch_s * 1000 : WATCH_DEFAULT;
     const struct verdict verdict = service_judge(app, &terms, c->arena);
     rest_open_object(c, &w);

@@ -49,6 +49,7 @@ struct release {
     enum release_action action;
     enum release_state state;
     int64_t version;  // ms: of its deployment, or else of its request
+    int64_t begun_at; // ms: the same, or earlier if the clock was set back. Not stored
     int64_t ended_at; // ms; 0: it has not ended
 
     // The request, which is made again when the release is applied.
@@ -142,6 +143,8 @@ void content_add_uploads(const Marathon__App *definition, struct arena *arena,
                          struct json_tree *uploads);
 const char *service_digest(const struct app *app); // NULL: none is known, or it has no tag
 bool service_differs(const struct app *app, const Marathon__App *definition, const char *digest);
+// Returns whether the service is as in the content of that release, which may be NULL.
+bool release_has_service(const struct release *r, const struct app *app);
 // Returns the release that `mesos app rollback` returns to, or NULL.
 struct release *stack_find_rollback(const struct stack *s);
 struct release *stack_last_good(const struct stack *s); // or NULL
@@ -174,7 +177,8 @@ void images_forget(struct stack *s);
 
 // ---- verdict.c ----
 struct terms {
-    int64_t since;    // ms: when the change was made
+    int64_t since;    // the version of the change
+    int64_t begun_at; // ms: when it was made, by the present clock
     int64_t watch_ms; // or WATCH_DEFAULT
     bool is_alone;    // the change is of this one service
     bool has_changed; // something

@@ -77,7 +77,7 @@ static struct look look_at(const struct app *app, const struct terms *terms, boo
 static bool has_crashed_out(const struct app *app, const struct terms *terms)
 {
     const struct marathon *m = app->marathon;
-    int64_t passed_ms = marathon_now_ms(m) - terms->since;
+    int64_t passed_ms = marathon_now_ms(m) - terms->begun_at;
     int64_t quiet_ms = (m->now.mono - deployed(app)->watch.mishaps.last_at) / NS_PER_MS;
     int64_t least_ms = terms->watch_ms != WATCH_DEFAULT ? terms->watch_ms
                        : terms->may_wait                ? PATIENCE_MS
@@ -131,13 +131,14 @@ static struct verdict judge_obstacle(struct app *app, const struct look *look,
     struct watch *watch = &deployed(app)->watch;
     int64_t patience_ms = PATIENCE_MS, now = marathon_now_ms(app->marathon);
     struct verdict found = find_obstacle(app, look, arena, &patience_ms);
-    if (found.kind != VERDICT_FAILED || watch->hindered_since < terms->since ||
+    if (found.kind != VERDICT_FAILED || watch->hindered_since < terms->begun_at ||
         look->ready > watch->hindered_ready) {
-        watch->hindered_since = found.kind == VERDICT_FAILED ? MAX(now, terms->since) : 0;
+        watch->hindered_since = found.kind == VERDICT_FAILED ? MAX(now, terms->begun_at) : 0;
         watch->hindered_ready = look->ready;
     }
     patience_ms = terms->watch_ms != WATCH_DEFAULT ? terms->watch_ms : patience_ms;
-    return now - watch->hindered_since >= patience_ms ? found : pending(LOOK_MS);
+    return marathon_age_ms(app->marathon, &watch->hindered_since) >= patience_ms ? found
+                                                                                 : pending(LOOK_MS);
 }
 
 // ---- a service ----
@@ -214,6 +215,7 @@ struct verdict release_judge(const struct release *r, struct arena *arena)
         } else if (!doc_has_text(r->kept, app->id)) {
             const struct terms terms = {
                 .since = r->version,
+                .begun_at = r->begun_at,
                 .watch_ms = r->watch_ms,
                 .has_changed = r->has_changed,
                 .may_wait = watch_is_looping(app) && may_wait_for_another(r, app),
