@@ -40,7 +40,8 @@ def check(folder, files, *words):
 
 
 def test_the_grammar_has_each_key():
-    known = set(re.findall(r'^    \{"([a-z][\w-]*)"', pathlib.Path(harness.ROOT, "src/tools/compose/keys.c").read_text(encoding="utf-8"), re.M))
+    table = pathlib.Path(harness.ROOT, "src/tools/compose/keys.c").read_text(encoding="utf-8")
+    known = set(re.findall(r'^    \{"([a-z][\w-]*)"', table, re.M))
     of_files = {"services", "image", "profiles", "extends", "service", "include", "project_directory", "version"}
     assert known - of_files - list_names([ACCEPTED, REFUSED, TOP, REFUSED_TOP]) == set()
 
@@ -75,7 +76,8 @@ def test_the_model_is_dockers(folder):
     differences, valid = [], 0
     for seed in SEEDS:
         files, flags, named = generate_command(random.Random(seed))
-        ours, theirs = check(folder, files, *flags, "-o", "json", *named), run(folder, {}, COMPOSE, *flags, "config", "--format=json", *named)
+        ours = check(folder, files, *flags, "-o", "json", *named)
+        theirs = run(folder, {}, COMPOSE, *flags, "config", "--format=json", *named)
         models = json.loads(ours.stdout or "null"), json.loads(theirs.stdout.replace("$$", "$") or "null")
         valid += None not in models
         if ours.stdout and "can't set" in theirs.stderr:
@@ -116,6 +118,7 @@ EXCUSES = [
     (r"volumes\.\d+\.bind\.create_host_path", r'"\./site"'),
     # Another key says the same, or it is the default there.
     (r"cpus|mem_limit|mem_reservation|deploy\.resources\.\w+\.(cpus|memory)", r'"resources".*"mem_|"cpus".*"resources"'),
+    (r"front\.external", ""),  # its `name` shares it too
     (r"scale|deploy\.replicas", r'"replicas".*"scale"'),
     (r"depends_on\.(\d+|db\.restart)|links\.0", r'"depends_on".*"links"'),
     (r"deploy\.update_config\.order", ""),
@@ -138,7 +141,7 @@ def is_excused(model, path):
 
 
 def find_ignored(folder, model, paths):
-    """Returns the values below `paths` that no finding names, and without which the apps and findings are the same; None for a refused model."""
+    """Returns the values below `paths` that no warning names, and that change no app or finding. A refused model gives None."""
     def translate(one):
         done = check(folder, {"compose.yaml": one}, "--apps")
         return done.stdout, sorted(re.sub(r":\d+:", "", done.stderr).splitlines())
@@ -159,7 +162,8 @@ def test_each_key_has_an_effect_or_a_warning(folder):
     ignored, accepted = [], 0
     for seed in SEEDS:
         rng = random.Random(seed)
-        keys = [*list(ACCEPTED)[seed % 20::20], *rng.sample(list(ACCEPTED), 2), *rng.sample(["deploy", "volumes", "healthcheck", "x-once"], 1)]
+        keys = [*list(ACCEPTED)[seed % 20::20], *rng.sample(list(ACCEPTED), 2)]
+        keys += rng.sample(["deploy", "volumes", "healthcheck", "x-once"], 1)
         model = make_model(rng, {key: generate(rng, ACCEPTED[key]) for key in keys})
         paths = find_ignored(folder, model, [("services", "web")])
         accepted += paths is not None
@@ -168,7 +172,8 @@ def test_each_key_has_an_effect_or_a_warning(folder):
     assert accepted > len(SEEDS) / 2
 
 
-USER = {"networks": ["front", "back"], "volumes": ["data:/data", "logs:/logs"], "secrets": ["stored", "key"], "configs": ["inline", "filed"]}
+USER = {"networks": ["front", "back"], "volumes": ["data:/data", "logs:/logs"],
+        "secrets": ["stored", "key"], "configs": ["inline", "filed"]}
 
 
 def test_each_declaration_has_an_effect_or_a_warning(folder):

@@ -219,7 +219,8 @@ def test_f_names_compose_files_and_does_not_force(lab):
         return lab.run("ann", "mesos", "app", "deploy", *words, timeout=200)
 
     home = pathlib.Path(lab.home("ann"))
-    (home / "a.yaml").write_text("name: two\nservices: {db: {image: plain, init: true, command: [sleep, '1000'], volumes: ['./one:/data']}}")
+    (home / "a.yaml").write_text("name: two\nservices: {db: {image: plain, command: [sleep, '1000'], init: true,\n"
+                                 "  volumes: ['./one:/data']}}")
     (home / "b.yaml").write_text("services: {db: {volumes: ['./other:/data']}}")
     assert run("-f", "a.yaml", "--wait").returncode == 0
     assert "add --force" in run("-f", "a.yaml", "-f", "b.yaml").stderr
