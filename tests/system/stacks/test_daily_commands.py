@@ -168,7 +168,7 @@ def test_a_stack_restarts_in_order_with_its_images(lab):
         try:
             assert [follower.stdout.readline().split("| ")[1].strip() for _ in UP] == UP
             done = json.loads(app(lab, "restart", "shop", "--wait", "-o", "json"))
-            assert done == {"id": "/ann/shop", "done": "restart", "waited": True}
+            assert done.items() >= {"id": "/ann/shop", "done": "restart", "waited": True, "number": 2}.items()
             assert any(line.endswith("| web up\n") for line in follower.stdout)
         finally:
             follower.terminate()
@@ -186,11 +186,12 @@ def test_a_stack_stops_during_a_failed_release_and_does_not_start_ahead_of_its_s
     broken = SHOP.replace("[echo, migrated]", '["false"]').replace("echo web up", "echo ahead")
     pathlib.Path(lab.home("ann"), "compose.yaml").write_text(broken)
     assert "has failed" in lab.run("ann", "mesos", "app", "deploy", "compose.yaml", "--wait").stderr
-    assert "in progress" in lab.run("ann", "mesos", "app", "restart", "shop").stderr
     app(lab, "stop", "shop", "--wait")
     lines = [one["line"] for one in read_lines(lab, "shop") if not one["instance"].startswith("migrate/")]
     assert lines == ["db up", "web up", "web up", *DOWN]
-    assert "has not succeeded" in lab.run("ann", "mesos", "app", "start", "shop").stderr
+    for verb in "start", "restart":
+        assert "migrate has failed" in lab.run("ann", "mesos", "app", verb, "shop", "--wait").stderr
+        assert "ahead" not in [one["line"] for one in read_lines(lab, "shop", "--all")]
     app(lab, "delete", "shop", "--yes", "--wait")
 
 

@@ -326,7 +326,7 @@ def test_a_repeated_rollback_keeps_its_target(team):
 def test_the_cluster_finishes_a_release_whose_command_is_gone_or_replaced(team):
     def start(release, *flags):
         return team.lab.popen("ann", "mesos", "app", "deploy", "compose.yaml", "--wait", "--rollback-on-failure", *flags,
-                              environment={"SCHEMA": "1", "RELEASE": release}, stderr=subprocess.PIPE, text=True)
+                              environment={"SCHEMA": "1", "RELEASE": release}, stderr=subprocess.PIPE)
 
     def await_outcomes(*outcomes):
         harness.wait_for(lambda: team.list_outcomes()[:len(outcomes)] == list(outcomes), 60, lambda: str(team.list_outcomes()))
