@@ -200,7 +200,7 @@ static void test_the_oldest_versions_go(void **state)
     set_limits(&w, "none");
     size_t size = 0;
     MAP_FOREACH (&w.stored, entry)
-        if (text_starts_with(entry->key, "version/") || text_starts_with(entry->key, "stack-past/"))
+        if (text_starts_with(entry->key, "version/") || text_starts_with(entry->key, "release/"))
             size += strlen(entry->value);
     assert_in_range(size, 60000, 65536 + 10000); // the current version does not count
     as(&w, "ann", "GET", FORMAT(&w, "/v2/apps/shop/a/versions/%s", before), "", 200, "28xx");

@@ -205,6 +205,15 @@ static void test_a_service_that_is_scaled_during_a_step_has_its_own_verdict(void
     world_close(w);
 }
 
+static void crash_web(struct world *w)
+{
+    for (int i = 0; i < 3; i++) {
+        while (world_count(w, "/s/web") > 0)
+            world_end_task(w, world_task(w, "/s/web", 0), TASK(FAILED));
+        run(w, 8);
+    }
+}
+
 static void test_a_late_crash_loop_is_rolled_back(void **state)
 {
     struct world world, *w = &world;
@@ -212,13 +221,174 @@ static void test_a_late_crash_loop_is_rolled_back(void **state)
     deploy(w, UNDOES, "1", "late");
     run(w, 8);
     expect_history(w, "deploy succeeded, deploy succeeded");
-    for (int i = 0; i < 3; i++) {
-        while (world_count(w, "/s/web") > 0)
-            world_end_task(w, world_task(w, "/s/web", 0), TASK(FAILED));
-        run(w, 8);
-    }
+    crash_web(w);
     expect_history(w, "rollback succeeded, deploy failed, deploy succeeded");
     expect_web(w, 2, "one");
+    world_close(w);
+}
+
+static void test_a_repeated_deploy_is_rolled_back_too(void **state)
+{
+    struct world world, *w = &world;
+    open_stack(w, state);
+    deploy(w, UNDOES, "1", "late");
+    run(w, 1);
+    deploy(w, UNDOES, "1", "late");
+    run(w, 8);
+    crash_web(w);
+    expect_history(w, "rollback succeeded, deploy failed, deploy superseded, deploy succeeded");
+    expect_web(w, 2, "one");
+    world_close(w);
+}
+
+static void test_stopping_the_crashed_service_mends_no_release(void **state)
+{
+    struct world world, *w = &world;
+    open_stack(w, state);
+    deploy(w, "", "1", "two");
+    run(w, 8);
+    order(w, "rollback");
+    run(w, 8);
+    for (int i = 0; i < 3; i++) {
+        while (world_count(w, "/s/web") == 0)
+            run(w, 1);
+        while (world_count(w, "/s/web") > 0)
+            world_end_task(w, world_task(w, "/s/web", 0), TASK(FAILED));
+    }
+    run(w, 1);
+    expect_answer(w, "PATCH", "/v2/apps/s/web?force=true", "{'instances':0}", 200, "");
+    run(w, 2);
+    expect_history(w, "rollback failed, deploy succeeded, deploy succeeded");
+    world_close(w);
+}
+
+static void deploy_db(struct world *w, const char *command)
+{
+    expect_answer(
+        w, "PUT", "/v2/stacks/s",
+        FORMAT(w, "{'keep':['/s/web','/s/step'],'apps':[{'id':'db','cmd':'%s'," SERVICE "}]}",
+               command),
+        200, "");
+    run(w, 10);
+}
+
+static void test_a_kept_service_must_have_been_proven(void **state)
+{
+    struct world world, *w = &world;
+    open_stack(w, state);
+    deploy(w, "", "1", "bad");
+    run(w, 10);
+    deploy_db(w, "db2");
+    expect_at(w, "/v2/stacks/s/releases/3", "{'state':'succeeded','isGood':false}");
+    order(w, "rollback");
+    run(w, 10);
+    expect_web(w, 2, "one");
+    expect_answer(w, "PATCH", "/v2/apps/s/web", "{'instances':0}", 200, "");
+    run(w, 2);
+    deploy_db(w, "db3");
+    expect_at(w, "/v2/stacks/s/releases/5", "{'state':'succeeded','isGood':true}");
+    world_close(w);
+}
+
+static void test_a_rollback_repeats_no_step_of_a_good_release(void **state)
+{
+    struct world world, *w = &world;
+    open_stack(w, state);
+    order(w, "restart");
+    while (world_count(w, "/s/step") == 0)
+        world_turn(w, 1);
+    world_end_task(w, world_task(w, "/s/step", 0), TASK(FAILED));
+    run(w, 2);
+    size_t first = w->task_count;
+    deploy(w, UNDOES, "2", "bad");
+    run(w, 100);
+    expect_history(w, "rollback succeeded, deploy failed, restart failed, deploy succeeded");
+    for (size_t i = first; i < w->task_count; i++)
+        assert_string_not_equal(w->tasks[i].info->command->value, "1");
+    world_close(w);
+}
+
+static void test_a_step_waits_for_the_old_replicas_end(void **state)
+{
+    static const char body[] =
+        "{'apps':[{'id':'web','cmd':'%d'," SERVICE "},"
+        "{'id':'step','cmd':'%d','runOnce':{},'dependencies':['web']," SERVICE "}],"
+        "'removeOrphans':true}";
+    struct world world, *w = &world;
+    open_stack(w, state);
+    expect_answer(w, "PUT", "/v2/stacks/s", FORMAT(w, body, 5, 5), 200, "");
+    for (int turns = 0; world_count(w, "/s/step") == 0; turns++) {
+        assert_in_range(turns, 0, 200);
+        world_turn(w, 1);
+    }
+    expect_web(w, 1, "5");
+    world_close(w);
+}
+
+static void test_a_stopped_deployment_is_no_success(void **state)
+{
+    struct world world, *w = &world;
+    open_stack(w, state);
+    deploy(w, "'watchSeconds':0,", "1", "two");
+    const char *id = json_tree_text(json_tree_get(w->json, "release"), "deploymentId");
+    expect_answer(w, "DELETE", FORMAT(w, "/v2/deployments/%s?force=true", id), "", 202, "");
+    run(w, 1);
+    expect_history(w, "deploy failed, deploy succeeded");
+    world_close(w);
+}
+
+static void test_a_start_drops_no_deploy(void **state)
+{
+    struct world world, *w = &world;
+    open_stack(w, state);
+    deploy(w, "", "slow", "two");
+    expect_answer(w, "POST", "/v2/stacks/s/start", "", 409, "in progress");
+    world_close(w);
+}
+
+static void test_a_volume_is_the_stacks_own_only_by_a_deploy(void **)
+{
+    static const char db[] = "{'id':'db','cmd':'x'," SERVICE ",'container':{'type':'MESOS',"
+                             "'volumes':[{'volume':'s_rows','containerPath':'rows','mode':'RW'}]}}";
+    struct world world, *w = &world;
+    world_open_as(w, 1, "services", "cpus:8;mem:4096;disk:9000;ports:[31000-31099]");
+    expect_answer(w, "PUT", "/v2/groups/s", FORMAT(w, "{'apps':[%s]}", db), 200, "");
+    world_pass(w, 5);
+    expect_answer(w, "GET", "/v2/volumes", "", 200, "s_rows");
+    assert_int_equal(json_tree_get(world_get(w, "/v2/stacks/s"), "volumes")->count, 0);
+    expect_answer(w, "PUT", "/v2/stacks/s", FORMAT(w, "{'apps':[%s]}", db), 200, "");
+    world_pass(w, 1);
+    world_crash(w);
+    world_pass(w, 1);
+    assert_int_equal(json_tree_get(world_get(w, "/v2/stacks/s"), "volumes")->count, 1);
+    expect_answer(w, "PUT", "/v2/stacks/s",
+                  FORMAT(w, "{'externalVolumes':['s_rows'],'apps':[%s]}", db), 200, "");
+    expect_answer(w, "PUT", "/v2/stacks/s",
+                  "{'keep':['/s/db'],'apps':[{'id':'web','cmd':'x'," SERVICE "}]}", 200, "");
+    assert_int_equal(json_tree_get(world_get(w, "/v2/stacks/s"), "volumes")->count, 0);
+    world_close(w);
+}
+
+static void test_a_removed_service_ends_when_its_dependent_returns(void **state)
+{
+    struct world world, *w = &world;
+    open_stack(w, state);
+    w->ignores_kills = true;
+    expect_answer(w, "PUT", "/v2/stacks/s",
+                  "{'removeOrphans':true,'apps':[{'id':'a','cmd':'x'," SERVICE "},"
+                  "{'id':'db','cmd':'db'," SERVICE "},"
+                  "{'id':'web','cmd':'x','dependencies':['db']," SERVICE "}]}",
+                  200, "");
+    run(w, 5);
+    expect_answer(w, "PUT", "/v2/stacks/s",
+                  "{'removeOrphans':true,'apps':[{'id':'a','cmd':'x'," SERVICE "}]}", 200, "");
+    run(w, 1);
+    assert_false(world_task(w, "/s/db", 0)->is_killed);
+    expect_answer(w, "PUT", "/v2/stacks/s",
+                  "{'apps':[{'id':'a','cmd':'x'," SERVICE "},{'id':'web','cmd':'x'," SERVICE "}]}",
+                  200, "");
+    run(w, 1);
+    assert_true(world_task(w, "/s/db", 0)->is_killed);
     world_close(w);
 }
 
@@ -462,6 +632,15 @@ int main(void)
         cmocka_unit_test(test_a_clock_that_is_set_back_delays_no_rollback),
         cmocka_unit_test(test_a_release_takes_no_digest_from_before_its_request),
         cmocka_unit_test(test_a_lost_lookup_is_repeated),
+        cmocka_unit_test(test_a_repeated_deploy_is_rolled_back_too),
+        cmocka_unit_test(test_a_kept_service_must_have_been_proven),
+        cmocka_unit_test(test_a_rollback_repeats_no_step_of_a_good_release),
+        cmocka_unit_test(test_a_step_waits_for_the_old_replicas_end),
+        cmocka_unit_test(test_a_stopped_deployment_is_no_success),
+        cmocka_unit_test(test_a_start_drops_no_deploy),
+        cmocka_unit_test(test_a_volume_is_the_stacks_own_only_by_a_deploy),
+        cmocka_unit_test(test_a_removed_service_ends_when_its_dependent_returns),
+        cmocka_unit_test(test_stopping_the_crashed_service_mends_no_release),
         cmocka_unit_test(test_a_restart_goes_in_order_with_one_watch),
         cmocka_unit_test(test_a_delete_ends_dependents_first_and_only_services),
         cmocka_unit_test(test_only_its_own_deploys_expire_its_history),

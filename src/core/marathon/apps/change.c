@@ -48,6 +48,7 @@ static void add_step(struct deployment *d, const struct change_set *set, enum pl
                 (struct plan_action){.type = own,
                                      .app_id = mem_strdup(set->changes[i].id),
                                      .changed = &d->changed[entry],
+                                     .is_same = set->changes[i].is_present,
                                      .is_pod = set->changes[i].is_pod};
         entry++;
     }

@@ -18,6 +18,7 @@ struct change {
     const struct json_tree *unknown;      // the request's unknown fields, as in struct problems
     bool is_written; // by a user; otherwise the definition came from the service
     bool is_copy;    // the definition is one that a service has shown, as a backup has it
+    bool is_present; // the definition is the app's own, except for its number
     bool is_restart; // restart even if nothing changed
     bool is_scaling; // the request is about the number of instances alone
     bool skips_step; // a stack returns to a one-time step that has succeeded, so no task runs

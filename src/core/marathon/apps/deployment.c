@@ -237,8 +237,20 @@ static bool is_finished(struct marathon *m, struct deployment *d, struct plan_ac
                            !steps_pause(m, d, action));
 }
 
-// Whether the unfinished action's new instances are all ready, and none has crashed.
-static bool lacks_only_trial(const struct marathon *m, const struct plan_action *action)
+static bool has_one_time_step(const struct marathon *m, const struct step *step)
+{
+    for (const struct plan_action *one = step->actions; one < step->actions + step->count; one++) {
+        const struct app *app = app_find(m, one->app_id);
+        if (app != NULL && app_runs_once(app))
+            return true;
+    }
+    return false;
+}
+
+// Whether the unfinished action's new instances are all ready, and none has crashed. A one-time
+// step in `next` cannot be undone, so it also waits until the old code runs no more.
+static bool lacks_only_trial(const struct marathon *m, const struct plan_action *action,
+                             const struct step *next)
 {
     const struct app *app = app_find(m, action->app_id);
     if (app == NULL || action->type != PLAN_RESTART || action->limit_ms != 0 ||
@@ -246,10 +258,13 @@ static bool lacks_only_trial(const struct marathon *m, const struct plan_action 
         app->current.spec.is_daemon || app->current.spec.instances == 0 || steps_remain(app) ||
         deployed(app)->watch.failed_release == app->current.configured_at)
         return false;
-    size_t ready = 0;
-    LIST_FOREACH (&app->instances, struct instance, in_app, i)
+    size_t ready = 0, old = 0;
+    LIST_FOREACH (&app->instances, struct instance, in_app, i) {
         ready += instance_is_ready(i) && !instance_is_outdated(i);
-    return ready >= app->current.spec.instances;
+        old += instance_is_outdated(i);
+    }
+    return ready >= app->current.spec.instances &&
+           (old == 0 || action->is_same || !has_one_time_step(m, next));
 }
 
 // Marks the actions that follow one whose app is on trial. Returns whether any such app is.
@@ -301,12 +316,13 @@ static bool look_at_steps(struct marathon *m, struct deployment *d)
     bool may_go_on = true, has_trial = false;
     d->is_gated = false;
     for (struct step *step = d->steps; step <= &d->steps[d->current]; step++) {
-        has_trial = mark_ahead(m, step, has_trial);
+        has_trial = d->step_count > 1 && mark_ahead(m, step, has_trial);
         if (look_at_actions(m, d, step))
             continue;
         for (size_t i = 0; i < step->count && may_go_on; i++)
             may_go_on = step->actions[i].is_done ||
-                        (d->current + 1 < d->step_count && lacks_only_trial(m, &step->actions[i]));
+                        (d->current + 1 < d->step_count &&
+                         lacks_only_trial(m, &step->actions[i], &d->steps[d->current + 1]));
     }
     return may_go_on;
 }

@@ -18,6 +18,7 @@ struct plan_action {
     int64_t begun_at;  // ms: when the action, or its current part, began
     int64_t limit_ms;  // the timeout from `begun_at`; 0: none
     bool is_quiet;     // its app has not changed since the last check
+    bool is_same;      // a restart with the same definition and digest; not stored
     bool is_ahead;     // it has begun while an app of an earlier step is still on trial
 };
 

@@ -328,7 +328,8 @@ static void choose_memory(struct rest_call *c, const struct change *change)
 {
     enum { RESERVED_MB = 512 }; // for an app that gets no more than it reserves
     Marathon__App *app = change->definition;
-    if (app == NULL || !app->auto_mem || change->is_scaling || change->is_restart)
+    if (app == NULL || !app->auto_mem || change->is_scaling || change->is_restart ||
+        change->is_present)
         return;
     double limit = holding_find_auto_limit(c->marathon, definition_user(app));
     if (limit == 0 && app->mem < RESERVED_MB) {

@@ -124,19 +124,42 @@ struct json_tree *stack_list_uploads(const struct stack *s, struct arena *arena)
 
 // ---- volumes ----
 
+static void add_once(struct json_tree *names, const char *name, struct arena *arena)
+{
+    if (!doc_has_text(names, name))
+        json_tree_add(names, doc_text(arena, arena_strdup(arena, name)));
+}
+
+void stack_claim_volumes(const struct release *r, const struct json_tree *request)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct stack *s = r->stack;
+    const struct json_tree *former = doc_parse(arena, s->own_volumes);
+    struct json_tree *own = doc_list(arena);
+    SERVICES_FOREACH (s, app) {
+        WIRE_FOREACH (app->current.definition->container, volumes, one)
+            if (one->volume != NULL &&
+                !doc_has_text(json_tree_get(request, "externalVolumes"), one->volume) &&
+                (!doc_has_text(r->kept, app->id) || doc_has_text(former, one->volume)))
+                add_once(own, one->volume, arena);
+    }
+    mem_free(s->own_volumes);
+    s->own_volumes = doc_print(own);
+    marathon_keep(s->marathon, &stored_stack, s->id);
+}
+
 // The volumes of /ann/shop are named ann.shop_NAME, and those of /shop are named shop_NAME.
 struct json_tree *stack_list_volumes(const struct stack *s, struct arena *arena)
 {
     const char *prefix = arena_printf(arena, "%s_", id_join(arena, s->id, '.'));
-    const struct json_tree *external = doc_parse(arena, s->external_volumes);
+    const struct json_tree *own = doc_parse(arena, s->own_volumes);
     struct json_tree *names = doc_list(arena);
     SERVICES_FOREACH (s, app) {
         WIRE_FOREACH (app->current.definition->container, volumes, one) {
             const char *name = one->volume;
             if (name != NULL && map_has(volumes_all(s->marathon), name) &&
-                (one->of_image || text_starts_with(name, prefix)) &&
-                !doc_has_text(external, name) && !doc_has_text(names, name))
-                json_tree_add(names, doc_text(arena, arena_strdup(arena, name)));
+                (one->of_image || (text_starts_with(name, prefix) && doc_has_text(own, name))))
+                add_once(names, name, arena);
         }
     }
     return names;
@@ -152,17 +175,12 @@ struct release *stack_last_good(const struct stack *s)
     return NULL;
 }
 
-static bool is_in(const struct json_tree *content, const struct app *app, struct arena *arena)
+bool content_has(const struct json_tree *content, const struct app *app)
 {
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
     const struct json_tree *one = json_tree_get(content, app->id);
     const Marathon__App *had = definition_load(arena, json_tree_get(one, "definition"));
     return had != NULL && !service_differs(app, had, json_tree_get(one, "digest")->text);
-}
-
-bool release_has_service(const struct release *r, const struct app *app)
-{
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    return r != NULL && (r->content == NULL || is_in(doc_parse(arena, r->content), app, arena));
 }
 
 static bool is_deployed(const struct release *r)
@@ -171,7 +189,7 @@ static bool is_deployed(const struct release *r)
     const struct json_tree *content = doc_parse(arena, r->content);
     size_t count = 0;
     SERVICES_FOREACH (r->stack, app) {
-        if (!is_in(content, app, arena))
+        if (!content_has(content, app))
             return false;
         count++;
     }

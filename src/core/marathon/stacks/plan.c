@@ -16,8 +16,9 @@
 struct plan {
     struct rest_call *call;
     struct release *release;
-    struct buf changes; // struct change
-    struct map ids;     // of those
+    const struct json_tree *request; // of a deploy
+    struct buf changes;              // struct change
+    struct map ids;                  // of those
 };
 
 static struct change *add(struct plan *p, struct change change)
@@ -60,7 +61,8 @@ static struct change *add_as_it_is(struct plan *p, const struct app *app)
     struct arena *arena = p->call->arena;
     return add(p, (struct change){.id = app->id,
                                   .definition = definition_copy(arena, app->current.definition),
-                                  .digest = arena_strdup(arena, service_digest(app))});
+                                  .digest = arena_strdup(arena, service_digest(app)),
+                                  .is_present = true});
 }
 
 static bool plan_stop(struct plan *p)
@@ -131,7 +133,7 @@ static bool is_awaited(const struct release *r, const char *step)
 
 // Removes the services that the request neither has nor keeps. A failed step would hold its
 // deployment for ever, so it is kept only for a service that waits for it.
-static bool remove_orphans(struct plan *p, const struct json_tree *request)
+static bool remove_orphans(struct plan *p)
 {
     SERVICES_FOREACH (p->release->stack, app) {
         bool is_kept = doc_has_text(p->release->kept, app->id);
@@ -140,7 +142,7 @@ static bool remove_orphans(struct plan *p, const struct json_tree *request)
             continue;
         if (is_kept) {
             rest_warn(p->call, "%s has failed, and is not deployed now, so it is removed", app->id);
-        } else if (!json_tree_is_true(request, "removeOrphans") && !rest_is_preview(p->call)) {
+        } else if (!json_tree_is_true(p->request, "removeOrphans") && !rest_is_preview(p->call)) {
             marathon_answer_error(p->call->answer, 409,
                                   "The file lacks %s. To delete that service, deploy with --yes, "
                                   "or `removeOrphans`. Nothing was changed",
@@ -206,8 +208,8 @@ static bool read_service(struct plan *p, struct json_tree *given, struct place *
 static bool plan_deploy(struct plan *p)
 {
     struct rest_call *c = p->call;
-    const struct json_tree *request = doc_parse(c->arena, p->release->body);
-    const struct json_tree *apps = json_tree_get(request, "apps");
+    p->request = doc_parse(c->arena, p->release->body);
+    const struct json_tree *apps = json_tree_get(p->request, "apps");
     struct place root = {0}, list = {.parent = &root, .name = "apps"}, item = {.parent = &list};
     if (!app_limits_check_count(c, apps->count))
         return false;
@@ -216,7 +218,7 @@ static bool plan_deploy(struct plan *p)
             return false;
         item.index++;
     }
-    return remove_orphans(p, request);
+    return remove_orphans(p);
 }
 
 // ---- a rollback ----
@@ -227,14 +229,17 @@ static bool plan_rollback(struct plan *p)
 {
     struct rest_call *c = p->call;
     const struct release *r = p->release, *target = stack_find_release(r->stack, r->restores);
-    const char *content = WIRE_GET(target, content) ?: content_capture(r->stack, c->arena);
+    if (target == NULL) {
+        marathon_answer_error(c->answer, 404, "The release to return to is gone");
+        return false;
+    }
+    const char *content = target->content ?: content_capture(r->stack, c->arena);
     JSON_TREE_FOREACH (doc_parse(c->arena, content), one) {
         const struct app *app = app_find(c->marathon, one->key);
         struct change change = {
             .id = one->key,
             .definition = definition_load(c->arena, json_tree_get(one, "definition")),
             .digest = json_tree_get(one, "digest")->text,
-            .skips_step = json_tree_is_true(one, "stepDone"),
         };
         bool is_damaged = change.definition == NULL || !id_is_in(one->key, r->stack->id);
         if (is_damaged || (app != NULL && !map_has(&r->stack->services, app->id))) {
@@ -242,6 +247,9 @@ static bool plan_rollback(struct plan *p)
                                   is_damaged ? "its record is damaged" : "another app has its id");
             return false;
         }
+        change.skips_step = json_tree_is_true(one, "stepDone") ||
+                            (target->is_good && change.definition->run_once != NULL &&
+                             change.definition->schedule == NULL);
         const struct json_tree *had = json_tree_get(r->numbers, one->key);
         if (r->is_automatic && json_tree_has(had, "instances"))
             plan_set_number(change.definition, json_tree_integer(had, "instances"), c->arena);
@@ -289,6 +297,8 @@ bool release_plan(struct rest_call *c, struct release *r, struct change_set *set
     set->is_stop = r->action == ACTION_STOP;
     if (!rest_change_set(c, set))
         return set->is_dry && c->answer->status == 200;
+    if (r->action == ACTION_DEPLOY)
+        stack_claim_volumes(r, p.request);
     if (r->is_automatic)
         restore_stops(r);
     if (r->action == ACTION_DELETE)

@@ -29,7 +29,9 @@
 enum {
     LOOK_MS = 1000,     // at lookups, which have deadlines
     DELETED_MS = 60000, // so long the outcome of a delete stays, for its client
-    CHANGES_MAX = 100,  // that a release lists
+    RETRY_MS = 60000,   // after a refused automatic rollback
+    RETRIES = 10,
+    CHANGES_MAX = 100, // that a release lists
 };
 
 static void set_state(struct release *r, enum release_state state)
@@ -95,8 +97,13 @@ static const char *name_change(const struct marathon *m, const struct change *ch
                : NULL;
 }
 
+// `r` is the active release, which may have followed the current one without a change.
 static void fail_late(struct release *r, const struct app *app)
 {
+    struct release *current = stack_current(r->stack);
+    r->rolls_back |= current->rolls_back;
+    current->is_good = false;
+    release_keep(current);
     AUTO_FREE char *reason =
         mem_printf("%s has crashed after the release. For its output: mesos app logs --failed %s",
                    app->id, app->id);
@@ -152,6 +159,9 @@ void stacks_note_change(struct marathon *m, const struct change_set *set,
         if (how == NULL)
             continue;
         struct stack *s = stack_open(m, id_parent(set->arena, one->id));
+        MAP_FOREACH (&s->services, entry) // one that is ending may wait for this one
+            if (((struct app *)entry->value)->is_removed)
+                app_touch(entry->value);
         struct release *r = stack_active(s);
         if (r == NULL || r->version != d->version) {
             r = release_new(s, ACTION_EDIT, 0);
@@ -221,7 +231,8 @@ static bool replay_begin(struct replay *p, const struct release *r, const char *
                                  .id = r->stack->id,
                                  .is_replay = true};
     enum rank rank = roster_find_standing(m->options.roster, r->author).rank;
-    if (rank == RANK_UNLISTED || rank >= (r->rights == MARATHON_MEMBER ? RANK_MEMBER : RANK_ADMIN))
+    enum rank least = r->rights == MARATHON_MEMBER ? RANK_MEMBER : RANK_ADMIN;
+    if (rank == RANK_UNLISTED ? r->user == NULL : rank >= least)
         return true;
     marathon_answer_error(&p->answer, 403, "'%s' has lost the right to this change", r->author);
     return false;
@@ -302,23 +313,6 @@ static bool remove_volumes(struct release *r)
     return are_removed;
 }
 
-// Returns whether a service was stopped or scaled to 0, so that its definition proves nothing. Only
-// a deploy can mean that number: an edit or a rollback merely keeps it.
-static bool has_idle_service(const struct stack *s)
-{
-    const struct release *current = stack_current(s);
-    const struct release *target = stack_find_release(s, WIRE_GET(current, restores));
-    SERVICES_FOREACH (s, app) {
-        if (current == NULL || !service_has_number(app) || app->current.spec.instances > 0)
-            continue;
-        if (deployed(app)->instances_before_stop > 0 ||
-            deployed(app)->scaled_at > current->version ||
-            (current->action != ACTION_DEPLOY && !release_has_service(stack_last_good(s), app)))
-            return !WIRE_GET(target, is_good);
-    }
-    return false;
-}
-
 static void succeed(struct release *r)
 {
     struct release *current = stack_current(r->stack);
@@ -326,10 +320,18 @@ static void succeed(struct release *r)
         return;
     r->reason = r->service = NULL;
     set_state(r, RELEASE_SUCCEEDED);
-    if (current != NULL && r->action != ACTION_STOP && !has_idle_service(r->stack)) {
+    if (release_proves(r)) {
         current->is_good = true;
         release_keep(current);
     }
+}
+
+// Stopping the service that has failed mends nothing.
+static bool may_recover(const struct release *r)
+{
+    const struct app *failed = map_get(&r->stack->services, r->service ?: "");
+    return r->action != ACTION_DELETE && stack_find_crashed(r->stack, true) == NULL &&
+           (failed == NULL || !service_has_number(failed) || failed->current.spec.instances > 0);
 }
 
 static void judge(struct release *r)
@@ -341,7 +343,7 @@ static void judge(struct release *r)
             fail_late(r, crashed);
         return;
     }
-    if (r->state == RELEASE_FAILED && (r->action == ACTION_DELETE || has_idle_service(r->stack)))
+    if (r->state == RELEASE_FAILED && !may_recover(r))
         return;
     r->begun_at = r->begun_at ?: r->version;
     marathon_age_ms(r->stack->marathon, &r->begun_at);
@@ -352,6 +354,22 @@ static void judge(struct release *r)
         stack_wake_in(r->stack, verdict.look_ms);
     else if (r->state == RELEASE_DEPLOYING)
         fail(r, RELEASE_FAILED, verdict.service, verdict.reason);
+}
+
+// A rollback that was never applied is made again: at once if a release that came to nothing has
+// superseded it, and for some minutes if it was refused.
+static bool needs_rollback(const struct release *r)
+{
+    const struct release *former = stack_find_release(r->stack, r->rolled_back_by);
+    int64_t now = marathon_now_ms(r->stack->marathon);
+    if (r->state != RELEASE_FAILED || !r->rolls_back || stack_pending(r->stack) != NULL)
+        return false;
+    if (former == NULL || former->state != RELEASE_REFUSED)
+        return r->rolled_back_by == 0 || former != NULL;
+    if (now - r->ended_at > (int64_t)RETRIES * RETRY_MS)
+        return false;
+    stack_wake_in(r->stack, RETRY_MS);
+    return now - former->ended_at >= RETRY_MS;
 }
 
 // A release that has changed nothing of a good content is not undone.

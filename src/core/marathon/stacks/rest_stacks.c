@@ -120,7 +120,7 @@ static const struct json_tree *read_deploy(struct rest_call *c, struct release *
     r->rolls_back = deploy->rollback_on_failure;
     r->watch_ms = deploy->has_watch_seconds ? deploy->watch_seconds * 1000 : WATCH_DEFAULT;
     JSON_TREE_FOREACH (json_tree_get(given, "keep"), id)
-        if (map_has(&r->stack->services, id->text))
+        if (map_has(&r->stack->services, id->text) && !doc_has_text(r->kept, id->text))
             json_tree_add(r->kept, json_tree_copy(r->arena, id));
     return given;
 }
@@ -148,8 +148,8 @@ static bool read_rollback(struct rest_call *c, struct release *r)
     return false;
 }
 
-// A restart would lose a pending deploy, or the rollback of one that fails.
-static bool check_restart(struct rest_call *c, const struct stack *s)
+// A restart or a start would lose a pending deploy, or the rollback of one that fails.
+static bool check_start(struct rest_call *c, const struct stack *s)
 {
     const struct release *other = stack_pending(s) ?: stack_active(s);
     if (other == NULL || other->state > RELEASE_DEPLOYING || other->action > ACTION_EDIT ||
@@ -194,7 +194,7 @@ static void preview(struct rest_call *c, struct release *r)
 }
 
 // A deploy that finds everything as it should be leaves no release, so it pushes none out.
-static void submit(struct rest_call *c, struct release *r, const struct json_tree *request)
+static void submit(struct rest_call *c, struct release *r)
 {
     struct stack *s = r->stack;
     if (!stack_has_services(s) && WIRE_GET(stack_newest(s), ended_at) != 0) {
@@ -205,11 +205,6 @@ static void submit(struct rest_call *c, struct release *r, const struct json_tre
     const struct release *former = stack_newest(s);
     bool was_well = former != NULL && former->state == RELEASE_SUCCEEDED;
     struct json_writer w;
-    if (r->action == ACTION_DEPLOY) {
-        mem_free(s->external_volumes);
-        s->external_volumes =
-            doc_print(json_tree_get(request, "externalVolumes")) ?: mem_strdup("[]");
-    }
     release_submit(r);
     bool is_unchanged = was_well && r->state == RELEASE_SUCCEEDED && !r->has_changed;
     answer_name_changed(c->answer, s->id);
@@ -239,11 +234,12 @@ static void change(struct rest_call *c, struct stack *s, enum release_action act
                             rest_is_set(c, "restart", true) ? "true" : "false");
     if (action == ACTION_DELETE && rest_is_set(c, "volumes", false))
         r->volumes = stack_list_volumes(s, r->arena);
+    bool starts = action == ACTION_RESTART || action == ACTION_START;
     bool is_read = action == ACTION_DEPLOY     ? (request = read_deploy(c, r)) != NULL
                    : action == ACTION_ROLLBACK ? read_rollback(c, r)
-                                               : action != ACTION_RESTART || check_restart(c, s);
+                                               : !starts || check_start(c, s);
     if (is_read && check(c, r, request) && !rest_is_preview(c)) {
-        submit(c, r, request);
+        submit(c, r);
         return;
     }
     if (is_read && c->answer->status == 200)

@@ -158,7 +158,7 @@ struct stack *stack_open(struct marathon *m, const char *id)
     s = mem_alloc(sizeof(*s));
     *s = (struct stack){.marathon = m,
                         .id = mem_strdup(id),
-                        .external_volumes = mem_strdup("[]"),
+                        .own_volumes = mem_strdup("[]"),
                         .timer.run = on_timer};
     list_init(&s->releases);
     list_init(&s->touched);
@@ -179,7 +179,7 @@ void stack_free(struct stack *s)
     list_remove(&s->touched);
     map_remove(&m->stacks->by_id, s->id);
     map_free(&s->services);
-    mem_free(s->external_volumes);
+    mem_free(s->own_volumes);
     mem_free(s->user);
     mem_free(s->id);
     mem_free(s);

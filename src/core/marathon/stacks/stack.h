@@ -87,9 +87,9 @@ struct release {
 struct stack {
     struct marathon *marathon;
     char *id;
-    char *user;             // of its services; NULL: they name none
-    char *external_volumes; // a JSON list of those that a delete must keep
-    struct map services;    // id -> struct app, also the removed ones that are ending
+    char *user;          // of its services; NULL: they name none
+    char *own_volumes;   // a JSON list of the mounted ones that a deploy has not called external
+    struct map services; // id -> struct app, also the removed ones that are ending
     struct list releases;
     struct lookups *lookups; // images.c; NULL: none are under way
     bool is_trimmed;         // since its releases last changed
@@ -143,14 +143,16 @@ void content_add_uploads(const Marathon__App *definition, struct arena *arena,
                          struct json_tree *uploads);
 const char *service_digest(const struct app *app); // NULL: none is known, or it has no tag
 bool service_differs(const struct app *app, const Marathon__App *definition, const char *digest);
-// Returns whether the service is as in the content of that release, which may be NULL.
-bool release_has_service(const struct release *r, const struct app *app);
+// Whether a content, as JSON, has the service as it is now.
+bool content_has(const struct json_tree *content, const struct app *app);
 // Returns the release that `mesos app rollback` returns to, or NULL.
 struct release *stack_find_rollback(const struct stack *s);
 struct release *stack_last_good(const struct stack *s); // or NULL
 // Returns the names of the files that must stay, as keys.
 struct json_tree *stack_list_uploads(const struct stack *s, struct arena *arena);
 struct json_tree *stack_list_volumes(const struct stack *s, struct arena *arena); // its own
+// Notes which volumes are the stack's own, after the deploy `r` was applied with that request.
+void stack_claim_volumes(const struct release *r, const struct json_tree *request);
 
 // ---- plan.c ----
 bool service_has_number(const struct app *app); // it is no step, and no app on every node
@@ -192,7 +194,11 @@ struct verdict {
 };
 struct verdict service_judge(struct app *app, const struct terms *terms, struct arena *arena);
 struct verdict release_judge(const struct release *r, struct arena *arena);
-// Returns a service that has only crashed since the current release has succeeded, or NULL.
+// Whether a success of `r` shows that the current content is good.
+bool release_proves(const struct release *r);
+// Returns a service that has only crashed since the current content came, or NULL.
+const struct app *stack_find_crashed(const struct stack *s, bool must_loop);
+// Likewise, but only while that still fails the active release, which has succeeded.
 const struct app *stack_find_late_crash(const struct stack *s, bool must_loop);
 
 // ---- release.c ----

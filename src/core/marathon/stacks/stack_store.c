@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The stored forms. A stack is {"user", "externalVolumes"}. A release has the members of its
+// The stored forms. A stack is {"user", "ownVolumes"}. A release has the members of its
 // struct, and its key ends with its number in ten digits, so that the oldest is loaded first.
 
 #include <errno.h>
@@ -19,7 +19,7 @@ static char *write_stack(const struct marathon *m, const char *id)
         return NULL;
     doc_begin(&w, &text);
     DOC_KEY_OPTIONAL(&w, "user", s->user);
-    DOC_KEY_RAW(&w, "externalVolumes", s->external_volumes);
+    DOC_KEY_RAW(&w, "ownVolumes", s->own_volumes);
     json_object_close(&w);
     return buf_take(&text);
 }
@@ -28,9 +28,9 @@ static int read_stack(struct marathon *m, const struct stored_record *record, st
 {
     struct stack *s = stack_open(m, record->id);
     s->user = mem_strdup(json_tree_get(record->json, "user")->text);
-    if (json_tree_get(record->json, "externalVolumes")->type == JSON_TREE_ARRAY) {
-        mem_free(s->external_volumes);
-        s->external_volumes = doc_print(json_tree_get(record->json, "externalVolumes"));
+    if (json_tree_get(record->json, "ownVolumes")->type == JSON_TREE_ARRAY) {
+        mem_free(s->own_volumes);
+        s->own_volumes = doc_print(json_tree_get(record->json, "ownVolumes"));
     }
     return 0;
 }

@@ -158,6 +158,8 @@ struct verdict service_judge(struct app *app, const struct terms *terms, struct 
         (is_changing && !is_only_scaled && own->change != NULL && own->plan == PLAN_NONE))
         return pending(LOOK_MS); // its turn has not come
     const struct look look = look_at(app, terms, is_only_scaled);
+    if (look.old > 0 && own->change == NULL && !app_is_scheduled(app))
+        return FAILED("The deployment of %s was stopped. Deploy again, or roll back", app->id);
     if (app_is_scheduled(app) || terms->watch_ms == 0)
         return is_changing ? pending(LOOK_MS) : (struct verdict){VERDICT_READY};
     if (exits_of(app).failed_count > 0)
@@ -169,8 +171,6 @@ struct verdict service_judge(struct app *app, const struct terms *terms, struct 
         return (struct verdict){VERDICT_READY}; // an unchanged service may exit with 0
     if (!app_runs_once(app) && has_crashed_out(app, terms))
         return tell_crashes(app, arena);
-    if (look.old > 0 && own->change == NULL)
-        return FAILED("The deployment of %s was stopped. Deploy again, or roll back", app->id);
     if (app->scheduled_count > 0 && app_is_barred(app))
         return FAILED("%s starts no instance, since its user is removed or held", app->id);
     if (is_changing || look.ready < app->current.spec.instances)
@@ -204,24 +204,28 @@ static bool has_ended(const struct release *r, const struct app *app)
             (!service_has_number(app) || app->current.spec.instances > 0));
 }
 
+static struct verdict judge_for(const struct release *r, struct app *app, struct arena *arena)
+{
+    const struct terms terms = {
+        .since = r->version,
+        .begun_at = r->begun_at,
+        .watch_ms = r->watch_ms,
+        .has_changed = r->has_changed,
+        .may_wait = watch_is_looping(app) && may_wait_for_another(r, app),
+    };
+    return service_judge(app, &terms, arena);
+}
+
 struct verdict release_judge(const struct release *r, struct arena *arena)
 {
     struct verdict all = {VERDICT_READY};
     MAP_FOREACH (&r->stack->services, entry) {
         struct app *app = entry->value;
         struct verdict one = {VERDICT_READY};
-        if (app->is_removed || r->action == ACTION_STOP) {
+        if (app->is_removed || r->action == ACTION_STOP)
             one = has_ended(r, app) ? one : pending(LOOK_MS);
-        } else if (!doc_has_text(r->kept, app->id)) {
-            const struct terms terms = {
-                .since = r->version,
-                .begun_at = r->begun_at,
-                .watch_ms = r->watch_ms,
-                .has_changed = r->has_changed,
-                .may_wait = watch_is_looping(app) && may_wait_for_another(r, app),
-            };
-            one = service_judge(app, &terms, arena);
-        }
+        else if (!doc_has_text(r->kept, app->id))
+            one = judge_for(r, app, arena);
         if (one.kind == VERDICT_FAILED)
             return one;
         if (one.kind == VERDICT_PENDING && (all.kind == VERDICT_READY || one.look_ms < all.look_ms))
@@ -230,15 +234,55 @@ struct verdict release_judge(const struct release *r, struct arena *arena)
     return all;
 }
 
-const struct app *stack_find_late_crash(const struct stack *s, bool must_loop)
+// Whether `r` has seen the service's definition run, or a deploy has asked for no instance of it.
+static bool is_tried(const struct release *r, struct app *app, struct arena *arena)
 {
-    const struct release *r = stack_current(s);
-    if (r == NULL || r != stack_active(s) || r->state != RELEASE_SUCCEEDED || r->watch_ms == 0 ||
-        marathon_now_ms(s->marathon) - r->ended_at > PROBATION_MS)
-        return NULL;
+    bool is_kept = doc_has_text(r->kept, app->id);
+    if (!service_has_number(app) || app->current.spec.instances > 0)
+        return !is_kept || judge_for(r, app, arena).kind == VERDICT_READY;
+    const struct release *current = stack_current(r->stack);
+    return current->action == ACTION_DEPLOY && deployed(app)->scaled_at <= current->version &&
+           (deployed(app)->instances_before_stop == 0 || (r->action == ACTION_DEPLOY && !is_kept));
+}
+
+// A service that was not tried must be as in a good release.
+bool release_proves(const struct release *r)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const struct release *current = stack_current(r->stack), *good = stack_last_good(r->stack);
+    const struct json_tree *content = NULL;
+    if (current == NULL || r->action == ACTION_STOP)
+        return false;
+    if (current == good || WIRE_GET(stack_find_release(r->stack, current->restores), is_good))
+        return true;
+    SERVICES_FOREACH (r->stack, app) {
+        if (is_tried(r, app, arena))
+            continue;
+        content = content ?: doc_parse(arena, WIRE_GET(good, content) ?: "{}");
+        if (!content_has(content, app))
+            return false;
+    }
+    return true;
+}
+
+const struct app *stack_find_crashed(const struct stack *s, bool must_loop)
+{
+    const struct release *current = stack_current(s);
     SERVICES_FOREACH (s, app)
-        if (app->current.configured_at >= r->version && !app_is_scheduled(app) &&
+        if (current != NULL && app->current.configured_at >= current->version &&
+            app->current.spec.instances > 0 && !app_is_scheduled(app) &&
             watch_has_failed_release(app) && (!must_loop || watch_is_looping(app)))
             return app;
     return NULL;
+}
+
+const struct app *stack_find_late_crash(const struct stack *s, bool must_loop)
+{
+    const struct release *r = stack_active(s), *current = stack_current(s);
+    if (r == NULL || current == NULL || r->state != RELEASE_SUCCEEDED || r->watch_ms == 0)
+        return NULL;
+    const struct release *first = current->superseded_by == r->number ? r : current;
+    return marathon_now_ms(s->marathon) - first->ended_at <= PROBATION_MS
+               ? stack_find_crashed(s, must_loop)
+               : NULL;
 }
