@@ -8,5 +8,5 @@
 #define HOLD_HASH_PREFIX "held:"
 
 #define HOLD_REFUSAL                                                                               \
-    "The cluster was restored, and does not know yet who was removed since its backup: wait for "  \
-    "its nodes, or ask an admin for `mesos user confirm`"
+    "The cluster was restored, and does not know yet who was removed since its backup: ask an "    \
+    "admin for `mesos user confirm`"

@@ -195,7 +195,7 @@
       "--key=FILE`. With --own the cluster makes its own, which clients that trust only your "     \
       "site refuse.",                                                                              \
       "mesos cluster authority")                                                                   \
-    K(LOGINS_HELD, "logins_held", WARNING, "cluster",                                              \
+    K(LOGINS_HELD, "logins_held", CRITICAL, "cluster",                                             \
       "The restored users can neither log in nor start work, since some may have been removed "    \
       "after the backup.",                                                                         \
       "Remove those who have left, and run `mesos user confirm`.", \

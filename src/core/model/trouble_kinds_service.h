@@ -177,7 +177,7 @@
       "give the app the constraint hostname CLUSTER.",                                             \
       "mesos app info {0}")                                                                        \
     K(NODE_ACCESS, "node_access", WARNING, "app",                                                  \
-      "The {1} {0} uses {2}, which no admin has allowed to {3}. It keeps running, but its owner "  \
+      "The {1} {0} uses {2}, which no admin has allowed to {3}. It is not stopped, but its owner " \
       "cannot change it without giving that up.",                                                  \
       "Deploy it without that, or delete it. If you trust the owner like a user with ssh, give "   \
       "its name to `mesos project allow`.",                                                        \
@@ -251,7 +251,7 @@
       "Make that user a member again, or delete the app. To keep it, deploy it without the "       \
       "label MESOS_MEMBER.",                                                                       \
       "mesos app info {0}")                                                                        \
-    K(APP_HELD, "app_held", CRITICAL, "app",                                                       \
+    K(APP_HELD, "app_held", WARNING, "app",                                                        \
       "{0} starts no instance until an admin confirms the restored users.",                        \
       "Remove those who have left, and run `mesos user confirm`.", "mesos app info {0}") \
     K(APP_SECRET_GONE, "app_secret_gone", WARNING, "app",                                          \

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "api/router.h"
+#include "api/version.h"
 #include "base/mem.h"
 #include "membership/membership.h"
 #include "net/address.h"
@@ -67,10 +68,11 @@ static void raise_for(const struct standby *s, enum trouble_kind kind, const cha
     troubles_raise(s->all->set, &trouble, env_now(s->all->env));
 }
 
-// A difference waits for a second response, since settings change one daemon at a time.
+// A difference waits for a second response, since settings change one daemon at a time. Two
+// releases differ in their settings anyway.
 static void judge(const struct standby *s)
 {
-    if (s->differing.size > 0)
+    if (s->differing.size > 0 && strcmp(s->version, MESETA_VERSION) == 0)
         raise_for(s, s->all->differing_kind, s->differing.data, 2 * STANDBY_ASK_NS);
     if (s->has_other_hashes)
         raise_for(s, TROUBLE_PASSWORD_HASHES_DIFFER, NULL, 2 * STANDBY_ASK_NS);

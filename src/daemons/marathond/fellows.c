@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "api/standbys.h"
+#include "api/version.h"
 #include "base/check.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -82,6 +83,7 @@ void fellows_answer(struct fellows *f, struct http_request *r)
     CHECK(json_tree_read(http_arena(r), text, strlen(text), &json, NULL) == 0);
     if (!hides)
         json_tree_set(json, "settings", describe_settings(f, http_arena(r)));
+    json_tree_set(json, "version", json_tree_new(http_arena(r), JSON_TREE_TEXT, MESETA_VERSION));
     const char *logins = standbys_compare_logins(&f->standbys, r);
     json_tree_set(json, "logins", json_tree_new(http_arena(r), JSON_TREE_TEXT, logins));
     json_begin(&w, &out);
@@ -112,6 +114,7 @@ static int read_answer(void *ctx, struct standby *s, struct error *err)
     struct json_tree *json;
     if (json_tree_read(arena, body->data, body->size, &json, NULL) < 0)
         return error_set(err, -EIO, "its answer cannot be read");
+    text_format(s->version, sizeof(s->version), "%s", json_tree_text(json, "version"));
     settings_put_differences(describe_settings(f, arena), json_tree_get(json, "settings"),
                              &s->differing);
     standby_take_logins(s, json_tree_text(json, "logins"),

@@ -264,7 +264,7 @@ export default {
     'Tire o nome do app. Se os dois donos confiam um no outro, um administrador confirma o dono com `mesos ingress give`.'],
   ingress_trusts_clients: ['O ingress {0} repassa os cabeçalhos de encaminhamento de qualquer cliente, então qualquer um pode alegar outro endereço.',
     'Execute `mesos package update haproxy`, que reinicia os balanceadores um a um. Se houver um proxy na frente deles, informe-o na opção `trusted_proxies`.'],
-  node_access: ['{0} ({1}) usa {2}, o que nenhum administrador permitiu a {3}. Continua em execução, mas o dono não pode alterá-lo sem abrir mão disso.',
+  node_access: ['{0} ({1}) usa {2}, o que nenhum administrador permitiu a {3}. Não é parado, mas o dono não pode alterá-lo sem abrir mão disso.',
     'Implante-o sem isso, ou exclua-o. Se você confia no dono como em um usuário com ssh, passe o nome dele a `mesos project allow`.'],
   app_down_barred: ['{0} está fora do ar e não inicia nenhuma instância, porque seu usuário foi removido ou perdeu a permissão.',
     'Torne esse usuário membro de novo, ou exclua o app. Para mantê-lo, implante-o sem o rótulo MESOS_MEMBER.'],

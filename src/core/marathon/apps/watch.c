@@ -371,6 +371,9 @@ static const char *tell_lack(const struct app *app)
 
 const char *watch_tell_wait(const struct app *app)
 {
+    if (app->scheduled_count > 0 && app_is_barred(app))
+        return app_is_held(app) ? "an admin must confirm the restored users"
+                                : "its user was removed, or has lost that right";
     if (finds_no_room(app) && !app_is_delayed(app) &&
         (definition_is_of_stack(app->current.definition) || awaits_runs(app)))
         return tell_lack(app);
