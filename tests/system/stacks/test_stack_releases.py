@@ -353,6 +353,7 @@ def test_a_pull_and_an_edit_leave_a_databases_image_alone(team):
     text = """name: shop
 services:
   db: {image: my, init: true, command: sleep 1000, volumes: [rows:/rows]}
+  dump: {image: my, command: "true", x-cron: "0 3 * * *"}
   web: {image: base, init: true, command: sleep 1000, depends_on: [db]}
 volumes: {rows: {}}"""
     team.push("old")

@@ -198,11 +198,13 @@ static void test_the_oldest_versions_go(void **state)
         world_pass(&w, 1);
     }
     set_limits(&w, "none");
-    size_t size = 0;
-    MAP_FOREACH (&w.stored, entry)
-        if (text_starts_with(entry->key, "version/") || text_starts_with(entry->key, "release/"))
-            size += strlen(entry->value);
-    assert_in_range(size, 60000, 65536 + 10000); // the current version does not count
+    size_t versions = 0, releases = 0;
+    MAP_FOREACH (&w.stored, entry) {
+        versions += text_starts_with(entry->key, "version/") ? strlen(entry->value) : 0;
+        releases += text_starts_with(entry->key, "release/") ? strlen(entry->value) : 0;
+    }
+    assert_in_range(versions, 60000, 65536 + 10000); // the current version does not count
+    assert_in_range(releases, 50000, 65536 + 10000);
     as(&w, "ann", "GET", FORMAT(&w, "/v2/apps/shop/a/versions/%s", before), "", 200, "28xx");
     as(&w, "ann", "PUT", "/v2/groups/shop", FORMAT(&w, "{'version':'%s'}", before), 200, "");
     close_cluster(&w);

@@ -64,16 +64,26 @@ static bool is_database(const Marathon__App *app)
     bool has_volume = false;
     WIRE_FOREACH (app->container, volumes, one)
         has_volume |= one->volume != NULL && !text_is_equal(one->mode, "RO");
-    return has_volume && app->n_ingress == 0 && app->run_once == NULL;
+    return has_volume && app->n_ingress == 0 && app->run_once == NULL && app->schedule == NULL;
 }
 
-// Whether only services like a database name the image, while the stack has other images too. A
+static bool is_named_by_database(const struct change_set *set, const char *image)
+{
+    for (const struct change *one = set->changes; one < set->changes + set->count; one++)
+        if (one->definition != NULL && is_database(one->definition) &&
+            text_is_equal(image_of(one->definition), image))
+            return true;
+    return false;
+}
+
+// Whether only databases and their scheduled dumps name the image, while the stack has others. A
 // newer push may convert their data, which no rollback undoes.
 static bool holds_data(const struct change_set *set, const char *image)
 {
     bool has_other = false;
     for (const struct change *one = set->changes; one < set->changes + set->count; one++) {
-        if (one->definition == NULL || is_database(one->definition))
+        if (one->definition == NULL || is_database(one->definition) ||
+            (one->definition->schedule != NULL && is_named_by_database(set, image)))
             continue;
         if (text_is_equal(image_of(one->definition), image))
             return false;
