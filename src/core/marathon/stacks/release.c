@@ -397,7 +397,7 @@ static void roll_back(struct release *failed)
 
 // ---- a stack ----
 
-// Records services that came without a change, as by a restore, as the stack's first release.
+// Makes release 1 of services that came without a change, as by a restore.
 static void adopt(struct stack *s)
 {
     struct release *r = release_new(s, ACTION_EDIT, 0);
@@ -425,14 +425,6 @@ static bool forget_if_deleted(struct stack *s)
     }
     stack_wake_in(s, left_ms);
     return true;
-}
-
-// A rollback that was superseded while it waited comes again, if its successor changes nothing.
-static bool needs_rollback(const struct release *active)
-{
-    const struct release *tried = stack_find_release(active->stack, active->rolled_back_by);
-    return active->state == RELEASE_FAILED && active->rolls_back &&
-           stack_pending(active->stack) == NULL && WIRE_GET(tried, state) != RELEASE_REFUSED;
 }
 
 static void stack_advance(struct stack *s)

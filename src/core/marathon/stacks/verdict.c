@@ -146,7 +146,7 @@ static struct verdict judge_obstacle(struct app *app, const struct look *look,
 struct verdict service_judge(struct app *app, const struct terms *terms, struct arena *arena)
 {
     const struct deployed *own = deployed(app);
-    // A service that is scaled alone does not wait for an earlier release, which may be stuck.
+    // A service that is scaled alone does not wait for a deploy, which may be stuck.
     bool is_only_scaled = terms->is_alone && app->current.configured_at < terms->since &&
                           (own->change == NULL || own->change->deployment->version < terms->since);
     bool is_changing = own->scaling != NULL || (own->change != NULL && !is_only_scaled);

@@ -218,7 +218,7 @@ int cli_stack_release(struct cli *cli, const struct cli_stack *stack, struct cli
     if (r != 0 && err->cause == CODE_NO_SUCH_PATH)
         return error_set(
             err, CLI_ERROR_FAILED,
-            "mesos-marathon runs an older release. Finish the cluster's upgrade first");
+            "mesos-marathon has no /v2/stacks yet. Finish the cluster's upgrade first");
     if (r != 0 || is_dry)
         return r;
     cli_app_warn(cli, answer);
