@@ -25,7 +25,8 @@ static inline const char *digest_of_push(struct world *w, int push)
 
 static inline const char *image_of_task(const struct world_task *task)
 {
-    return task->info->container->mesos->image->docker->name;
+    const Mesos__V1__ContainerInfo *container = task->info->container;
+    return container != NULL ? container->mesos->image->docker->name : "";
 }
 
 // Lets the task start. The registry has that push under the tag.

@@ -469,6 +469,37 @@ static void test_a_clock_that_is_set_back_delays_no_rollback(void **state)
     world_close(w);
 }
 
+static void test_a_superseded_step_does_not_begin(void **state)
+{
+    struct world world, *w = &world;
+    open_stack(w, state);
+    deploy(w, "", "2", "two");
+    w->holds_tasks = true;
+    world_store(w);
+    expect_answer(w, "POST", "/v2/stacks/s/restart?force=true", "", 200, "deploying");
+    run(w, 2);
+    assert_int_equal(world_count(w, "/s/step"), 0);
+    w->holds_tasks = false;
+    run(w, 10);
+    expect_web(w, 2, "two");
+    world_close(w);
+}
+
+static void test_a_rollback_starts_a_service_that_was_deleted_while_stopped(void **state)
+{
+    struct world world, *w = &world;
+    open_stack(w, state);
+    order(w, "stop");
+    run(w, 2);
+    expect_answer(w, "PUT", "/v2/stacks/s",
+                  "{'removeOrphans':true,'apps':[{'id':'db','cmd':'db'," SERVICE "}]}", 200, "");
+    run(w, 6);
+    order(w, "rollback");
+    run(w, 6);
+    expect_web(w, 2, "one");
+    world_close(w);
+}
+
 static void pull(struct world *w)
 {
     expect_answer(w, "PUT", "/v2/stacks/s",
@@ -507,6 +538,39 @@ static void test_a_lost_lookup_is_repeated(void **state)
     run_with_push(w, 10, 2);
     expect_history(w, "deploy succeeded, deploy succeeded");
     assert_string_equal(world_task(w, "/s/web", 0)->digest, digest_of_push(w, 2));
+    world_close(w);
+}
+
+static void test_a_lookup_on_a_dead_node_is_repeated(void **state)
+{
+    struct world world, *w = &world;
+    world_lose_agent(w, open_lookup(w, state)->agent);
+    w->tasks[1].state = TASK(RUNNING); // so that it tells nothing
+    run_with_push(w, 10, 2);
+    expect_at(w, "/v2/stacks/s/releases/2", "{'isCurrent':true}");
+    world_close(w);
+}
+
+static void test_the_good_digest_outlasts_its_version(void **state)
+{
+    static const char body[] =
+        "{'pull':true,'apps':[{'id':'db','cmd':'%s'," SERVICE "},{'id':'web',"
+        "'cmd':'x','dependencies':['db']," SERVICE "," WITH_IMAGE "}]}";
+    struct world world, *w = &world;
+    open_world_with_images(w, state);
+    w->options.versions_max = 2;
+    world_crash(w);
+    for (int push = 1; push <= 6; push++) {
+        expect_answer(w, "PUT", "/v2/stacks/s", FORMAT(w, body, push == 1 ? "db" : "bad"), 200, "");
+        run_with_push(w, 5, push);
+        if (push == 1)
+            continue;
+        expect_answer(w, "PATCH", "/v2/apps/s/web?force=true", "{'instances':0}", 200, "");
+        run_with_push(w, 1, push);
+    }
+    expect_answer(w, "PATCH", "/v2/apps/s/web?force=true", "{'instances':1}", 200, "");
+    run_with_push(w, 2, 7);
+    assert_string_equal(world_task(w, "/s/web", 0)->digest, digest_of_push(w, 1));
     world_close(w);
 }
 
@@ -630,6 +694,10 @@ int main(void)
         cmocka_unit_test(test_a_waiting_release_ends_no_instance_that_serves_alone),
         cmocka_unit_test(test_a_failed_release_can_still_succeed),
         cmocka_unit_test(test_a_clock_that_is_set_back_delays_no_rollback),
+        cmocka_unit_test(test_a_superseded_step_does_not_begin),
+        cmocka_unit_test(test_a_rollback_starts_a_service_that_was_deleted_while_stopped),
+        cmocka_unit_test(test_a_lookup_on_a_dead_node_is_repeated),
+        cmocka_unit_test(test_the_good_digest_outlasts_its_version),
         cmocka_unit_test(test_a_release_takes_no_digest_from_before_its_request),
         cmocka_unit_test(test_a_lost_lookup_is_repeated),
         cmocka_unit_test(test_a_repeated_deploy_is_rolled_back_too),

@@ -6,6 +6,7 @@
 #include "marathon/definition/maker.h"
 #include "marathon/definition/rollout.h"
 #include "marathon/definition/volume.h"
+#include "marathon/instances/digests.h"
 #include "marathon/state/asker.h"
 
 #define FIRST_PAUSE_NS (10 * NS_PER_S) // between two tries of a change that has fallen back
@@ -234,6 +235,7 @@ void former_settle(struct app *app)
     struct former *former = deployed(app)->former;
     if (former == NULL)
         return;
+    app_pin_digest(app, former->version.configured_at); // its tag may stand for a newer push now
     bool is_stopped = deployed(app)->change == NULL && !steps_remain(app);
     if (is_stopped && (!former->is_good || app_census(app).fresh_ready > 0)) {
         steps_set_former(app, NULL, 0);

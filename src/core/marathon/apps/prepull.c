@@ -119,6 +119,11 @@ void prepull_look_up(struct app *app, const char *image)
 static bool settle_lookup(struct app *app)
 {
     struct marathon *m = app->marathon;
+    if (has_open_lookup(app)) { // its task may have gone with its node
+        deployed(app)->lookup.is_launched = false;
+        LIST_FOREACH (&app->instances, struct instance, in_app, i)
+            deployed(app)->lookup.is_launched |= is_looking_up(i);
+    }
     if (!needs_lookup_task(app))
         return false;
     if (marathon_now_ms(m) - deployed(app)->lookup.configured_at >= ANY_NODE_MS) {

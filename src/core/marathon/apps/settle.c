@@ -509,6 +509,8 @@ static void keep_old(struct marathon *m, struct app *app)
 {
     size_t kept = former_kept(app), alive = app_count_alive(app);
     size_t most = kept > app->current.spec.instances ? kept : app->current.spec.instances;
+    if (app_runs_once(app)) // it would start the former step, only to be killed for the new one
+        stop_some(m, app, SIZE_MAX, is_waiting);
     if (kept == 0 || app->current.spec.is_daemon)
         return;
     app_add_instances(app, above(kept, alive));

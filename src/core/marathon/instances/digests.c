@@ -16,7 +16,8 @@ enum { PROGRESS_SIZE_MAX = 400 };
 struct resolved_tag {
     int64_t configured_at;
     char digest[IMAGE_DIGEST_SIZE];
-    char *volumes; // IMAGE_VOLUMES_LABEL, not for jobs; NULL: not known
+    bool is_pinned; // not stored
+    char *volumes;  // IMAGE_VOLUMES_LABEL, not for jobs; NULL: not known
 };
 
 // ---- an app's digests ----
@@ -89,7 +90,7 @@ static bool is_in_use(const struct app *app, int64_t configured_at)
 static void drop_unused(struct app *app)
 {
     for (size_t at = 0; at < app->digest_count; at++) {
-        if (is_in_use(app, app->digests[at].configured_at))
+        if (app->digests[at].is_pinned || is_in_use(app, app->digests[at].configured_at))
             continue;
         mem_free(app->digests[at].volumes);
         memmove(app->digests + at, app->digests + at + 1,
@@ -107,6 +108,12 @@ void app_set_digest(struct app *app, int64_t configured_at, const char *digest)
         app->owner->keep_digest(app, digest);
     else
         marathon_keep(app->marathon, &stored_digests, app->id);
+}
+
+void app_pin_digest(struct app *app, int64_t configured_at)
+{
+    for (size_t at = 0; at < app->digest_count; at++)
+        app->digests[at].is_pinned = app->digests[at].configured_at == configured_at;
 }
 
 void digests_free(struct app *app)

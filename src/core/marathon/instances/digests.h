@@ -20,6 +20,8 @@ void app_load_digest(struct app *app, int64_t configured_at, const char *digest)
 const char *app_image_volumes(const struct app *app);
 // The same for the current configuration's digest. It is "" for an image without a VOLUME.
 const char *app_find_current_volumes(const struct app *app);
+// Keeps the digest of that configuration, in place of another, even if its version expires.
+void app_pin_digest(struct app *app, int64_t configured_at);
 void digests_free(struct app *app);
 
 // Whether the version's image has a tag, which no agent has resolved yet.

@@ -38,6 +38,8 @@ char *content_capture(const struct stack *s, struct arena *arena)
         JSON_KEY_I64(&w, "version", app->current.time);
         JSON_KEY_I64(&w, "configured", app->current.configured_at);
         DOC_KEY_OPTIONAL(&w, "digest", service_digest(app));
+        if (deployed(app)->instances_before_stop > 0)
+            JSON_KEY_I64(&w, "beforeStop", deployed(app)->instances_before_stop);
         if (once_state(app) == ONCE_SUCCEEDED)
             JSON_KEY_BOOL(&w, "stepDone", true);
         json_object_close(&w);

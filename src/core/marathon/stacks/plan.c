@@ -255,6 +255,8 @@ static bool plan_rollback(struct plan *p)
             plan_set_number(change.definition, json_tree_integer(had, "instances"), c->arena);
         else if (app != NULL && service_has_number(app))
             plan_set_number(change.definition, (int64_t)app->current.spec.instances, c->arena);
+        else if (json_tree_has(one, "beforeStop")) // it was deleted while it was stopped
+            plan_set_number(change.definition, json_tree_integer(one, "beforeStop"), c->arena);
         add(p, change);
     }
     return remove_rest(p);
