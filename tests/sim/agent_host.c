@@ -499,6 +499,7 @@ static void start(struct timer *timer, struct instant now)
         .executor_reregistration_timeout_ns = 2 * NS_PER_S,
         .info = &info,
         .ip = ip,
+        .runs_oci = sim->config.has_stack,
         .has_bridge = has_probes(sim),
         .has_overlay = has_probes(sim),
         .seed = prng_u64(&sim->prng),

@@ -5,13 +5,16 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/codes.h"
 #include "base/text.h"
+#include "model/image_report.h"
 #include "sim/container.h"
+#include "sim/shop.h"
 
 bool container_fails(const struct container *c, double probability)
 {
     struct sim *sim = c->host->sim;
-    return !sim->calm && chance(sim, probability);
+    return !sim->calm && !sim->config.has_sound_containers && chance(sim, probability);
 }
 
 // ---- freeing ----
@@ -32,6 +35,7 @@ static void free_container(struct container *c)
     resources_free(c->limited);
     mem_free(c->why);
     mem_free(c->id);
+    mem_free(c->image);
     mem_free(c->framework_id);
     mem_free(c->executor_id);
     mem_free(c);
@@ -96,12 +100,29 @@ void container_say_why(struct container *c, const char *text)
     c->termination.message = c->why;
 }
 
+// Returns false if the pull fails. It does not outlast the agent's process.
+static bool pull_image(struct container *c)
+{
+    struct agent_host *a = c->host;
+    char digest[IMAGE_DIGEST_SIZE];
+    if (a->core == NULL)
+        return false;
+    if (!shop_resolve(a->sim->services->shop, c->image, &c->build)) {
+        c->termination.cause = CODE_NO_SUCH_IMAGE;
+        return false;
+    }
+    text_format(digest, sizeof(digest), "sha256:%064u", c->build);
+    agent_container_image(a->core, c->id, &(struct image_report){.digest = digest},
+                          agent_host_now(a));
+    return true;
+}
+
 static void on_launched(struct timer *timer, struct instant now)
 {
     struct container *c = CONTAINER_OF(timer, struct container, life);
     struct agent_host *a = c->host;
     struct sim *sim = a->sim;
-    if (a->core != NULL && container_fails(c, 0.03)) {
+    if ((a->core != NULL && container_fails(c, 0.03)) || (c->image != NULL && !pull_image(c))) {
         mark(sim, MARK_LAUNCH_FAILED);
         c->termination.has_reason = true;
         c->termination.reason = MESOS__V1__TASK_STATUS__REASON__REASON_CONTAINER_LAUNCH_FAILED;
@@ -132,7 +153,7 @@ int containers_launch(struct agent_host *a, const struct container_spec *spec, s
     struct sim *sim = a->sim;
     REQUIRE(sim, sim->acls == NULL || strcmp(spec->user, "joe") == 0,
             "container %s runs as '%s', which nobody may", spec->id, spec->user);
-    if (!sim->calm && chance(sim, 0.02)) {
+    if (!sim->calm && !sim->config.has_sound_containers && chance(sim, 0.02)) {
         mark(sim, MARK_LAUNCH_REFUSED);
         return error_set(err, -EIO, "%s", draw_text(sim, "no room for a container"));
     }
@@ -142,6 +163,8 @@ int containers_launch(struct agent_host *a, const struct container_spec *spec, s
     c->framework_id = mem_strdup(find_variable(spec->environment, "MESOS_FRAMEWORK_ID"));
     c->executor_id = mem_strdup(find_variable(spec->environment, "MESOS_EXECUTOR_ID"));
     CHECK(c->framework_id[0] != '\0' && c->executor_id[0] != '\0');
+    if (spec->info != NULL && spec->info->oci != NULL)
+        c->image = mem_strdup(spec->info->mesos->image->docker->name);
     c->outlives_agent = spec->outlives_agent;
     c->is_command = strcmp(spec->command->value, "/libexec/mesos-executor") == 0;
     bool is_checkpointed = strcmp(find_variable(spec->environment, "MESOS_CHECKPOINT"), "1") == 0;

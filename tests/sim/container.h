@@ -45,6 +45,7 @@ struct exec_task {
     bool has_check;      // of health, whose results are told
     bool has_health, is_healthy;
     bool awaits_start;     // its command begins on an order of its framework
+    bool has_begun;        // its command; only for shop.h
     struct launch *launch; // in the books of restores.h, once its command has begun
 };
 
@@ -52,6 +53,8 @@ struct container {
     struct list link;
     struct agent_host *host;
     char *id, *framework_id, *executor_id;
+    char *image;               // NULL: it has none
+    unsigned build;            // that the image was resolved to (shop.h)
     bool is_command, keeps_on; // ... when its stream breaks
     bool outlives_agent;
     bool is_launched, is_alive, is_ending;

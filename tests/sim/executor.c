@@ -16,6 +16,7 @@
 #include "sim/container.h"
 #include "sim/ledger.h"
 #include "sim/restores.h"
+#include "sim/shop.h"
 
 #define CALL(NAME) MESOS__V1__EXECUTOR__CALL__TYPE__##NAME
 #define STATE(NAME) MESOS__V1__TASK_STATE__TASK_##NAME
@@ -200,6 +201,8 @@ static void end_task(struct exec_task *task, Mesos__V1__TaskState state)
     struct container *c = task->container;
     task->has_ended = true;
     timer_cancel(&c->host->sim->timers, &task->timer);
+    if (task->has_begun)
+        shop_end_command(c->host->sim->services->shop, task, state);
     say(task, state);
     if (container_fails(c, 0.05)) {
         mark(c->host->sim, MARK_EXECUTOR_SPOKE_AFTER_THE_END);
@@ -271,6 +274,8 @@ static void task_moves(struct timer *timer, struct instant now)
         }
         say(task, STATE(RUNNING));
         task->next = STATE(FINISHED);
+        if (sim->config.has_stack)
+            shop_begin_command(sim->services->shop, task);
         if (work_fails_on(c->host, task->id)) {
             mark(sim, MARK_BAD_AGENT_FAILED);
             task->next = STATE(FAILED);

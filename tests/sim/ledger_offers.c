@@ -276,8 +276,16 @@ void books_call_ends(struct books *l, const char *framework_id,
         close_named(l, framework_id, call->decline->offer_ids, call->decline->n_offer_ids);
 }
 
+// A master holds a user's first launches with an image back, until her range of ids is durable.
+static bool was_held_back(const struct books *l)
+{
+    return l->accepted == NULL && l->sim->config.has_stack;
+}
+
 static void spend(struct books *l, const struct amount *amount, const char *what)
 {
+    if (was_held_back(l))
+        return;
     if (!resources_contains(l->accepted, amount->plain) ||
         !resources_covers(l->accepted, amount->shared))
         sim_fail(l->sim, "%s is launched with more than its offers had", what);
@@ -287,8 +295,11 @@ static void spend(struct books *l, const struct amount *amount, const char *what
 // The agent of what an ACCEPT launches.
 static struct book_agent *find_launching(struct books *l, const char *agent_id, const char *task_id)
 {
-    REQUIRE(l->sim, l->accepted != NULL, "task %s is launched without an ACCEPT", task_id);
-    REQUIRE(l->sim, l->accept_is_sound, "task %s is launched with offers that are over", task_id);
+    if (!was_held_back(l)) {
+        REQUIRE(l->sim, l->accepted != NULL, "task %s is launched without an ACCEPT", task_id);
+        REQUIRE(l->sim, l->accept_is_sound, "task %s is launched with offers that are over",
+                task_id);
+    }
     struct book_agent *a = map_get(&l->agents, agent_id);
     REQUIRE(l->sim, a != NULL, "task %s is launched on agent %s, which was not admitted", task_id,
             agent_id);

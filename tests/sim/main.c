@@ -18,6 +18,7 @@
 struct options {
     int64_t seed, first, seeds, jobs, failures;
     bool trace, log, replay, marks, large, services, groups, outages, pools, restores, scavengers;
+    bool stacks;
 };
 
 #define ROW(member, type, text, help)                                                              \
@@ -36,6 +37,7 @@ static const struct flag rows[] = {
     ROW(outages, FLAG_BOOL, "false", "Simulate power cuts and network outages, with deadlines."),
     ROW(pools, FLAG_BOOL, "false", "Simulate only apps on clusters that jobs keep full."),
     ROW(restores, FLAG_BOOL, "false", "Simulate only services that are restored during faults."),
+    ROW(stacks, FLAG_BOOL, "false", "Simulate only the releases of a stack during faults."),
     ROW(services, FLAG_BOOL, "false", "Simulate mesos-marathon in each cluster, and not in some."),
     ROW(scavengers, FLAG_BOOL, "false", "Like --services, and half of the runs may be preempted."),
     ROW(groups, FLAG_BOOL, "false", "Simulate groups that replicate a store, and no clusters."),
@@ -60,7 +62,8 @@ static void run_seed(void *ctx, uint64_t seed, struct sim_result *result)
                               .scavengers = options->scavengers,
                               .outages = options->outages,
                               .pools = options->pools,
-                              .restores = options->restores};
+                              .restores = options->restores,
+                              .stacks = options->stacks};
     (options->groups ? sim_run_group : sim_run)(seed, &sim, result);
     if (!options->replay)
         return;
@@ -99,6 +102,7 @@ static int run_all(struct options *options, struct sim_result *result)
                  : options->outages    ? " --outages"
                  : options->pools      ? " --pools"
                  : options->restores   ? " --restores"
+                 : options->stacks     ? " --stacks"
                  : options->groups     ? " --groups"
                                        : "",
         .run = run_seed,

@@ -12,7 +12,8 @@ sim_lib = static_library('meseta-sim', files('agent_disk.c', 'agent_host.c', 'ag
   'executor.c', 'extremes.c', 'faults.c', 'framework.c', 'framework_act.c', 'framework_operate.c', 'jobs.c',
   'ledger_books.c', 'ledger_operations.c', 'ledger_offers.c', 'ledger_tasks.c', 'master_group.c', 'master_host.c',
   'master_look.c', 'master_store.c', 'net.c', 'operator.c', 'other_cluster.c', 'outages.c', 'pool.c', 'pool_table.c', 'process.c', 'promises.c', 'registry.c',
-  'restore_books.c', 'restore_copies.c', 'restore_person.c', 'restore_users.c', 'restore_world.c', 'service_books.c', 'service_host.c', 'service_link.c', 'service_users.c', 'sim.c',
+  'restore_books.c', 'restore_copies.c', 'restore_person.c', 'restore_users.c', 'restore_world.c', 'service_books.c', 'service_host.c', 'service_link.c', 'service_users.c',
+  'shop_releases.c', 'shop_tasks.c', 'shop_users.c', 'shop_world.c', 'sim.c',
   'service_moves.c', 'service_nodes.c', 'service_restore.c', 'service_tasks.c', 'work_books.c', 'work_preempt.c', 'work_queue.c', 'work_users.c', 'zoo_client.c', 'zoo_server.c', 'zoo_tree.c',
   'zoo_wire.c', '../unit/master/invariants.c'),
   include_directories: sim_inc, dependencies: [master_dep, agent_dep, marathon_dep, group_dep], c_args: '-DSTEPS_ARE_NOT_COUNTED')

@@ -18,6 +18,7 @@ struct sim_options {
     bool outages;    // the scenes of outages.c, in place of random faults
     bool pools;      // the scenes of pool.c, likewise
     bool restores;   // only the worlds of restores.h
+    bool stacks;     // only the worlds of shop.h
 };
 
 // Sums over seeds; the caller zeroes them.

@@ -16,6 +16,7 @@
 #include "sim/ledger.h"
 #include "sim/process.h"
 #include "sim/restores.h"
+#include "sim/shop.h"
 
 // What the core asked for: a call, or the answer to a user.
 struct service_effect {
@@ -117,6 +118,8 @@ static void on_call(void *ctx, const Mesos__V1__Scheduler__Call *call)
     list_append(&host->effects, &e->link);
     if (host->all->restores != NULL)
         restore_books_call(host->all->restores, call);
+    else if (host->all->shop != NULL)
+        shop_note_call(host->all->shop, call);
     else if (!host->all->sim->config.is_scripted)
         service_books_call(host, call);
     if (host->all->sim->config.has_scavengers)
@@ -239,6 +242,8 @@ static void on_apply(void *ctx, const struct marathon_item *items, size_t count)
     move_effects(&host->effects, &batch->effects);
     for (size_t i = 0; i < count && s->restores == NULL; i++)
         service_restore_check_write(host, items[i].key);
+    for (size_t i = 0; i < count && s->shop != NULL; i++)
+        shop_note_write(s->shop, items[i].key);
     if (host->store != NULL) {
         struct store_item *copy = mem_calloc(count + 1, sizeof(*copy));
         for (size_t i = 0; i < count; i++)
@@ -262,6 +267,8 @@ static void step(struct service_host *host, struct instant now)
 {
     if (marathon_next(host->core) <= now.mono)
         marathon_step(host->core, now);
+    if (host->all->shop != NULL)
+        shop_follow_step(host->all->shop);
     pool_check_table(host->all->sim, host->core);
     if (list_is_empty(&host->batches))
         let_go(host, &host->effects);
@@ -329,6 +336,8 @@ static void recover(struct service_host *host, const struct marathon_item *items
     }
     if (s->restores != NULL)
         restores_resume(s->restores);
+    if (s->shop != NULL)
+        shop_resume(s->shop);
     work_queue_read(host);
     service_link_begin(host);
     service_host_touch(host);
@@ -406,6 +415,8 @@ static void make_core(struct service_host *host)
         effects.list_agents = service_nodes_ask_presence;
         effects.ask_agent = restore_copies_ask;
     }
+    if (host->all->shop != NULL)
+        effects.list_agents = service_nodes_ask_presence;
     struct marathon_options options;
     marathon_options_init(&options);
     options.role = host->all->role;
@@ -566,7 +577,7 @@ static void trouble(struct timer *timer, struct instant now)
         break;
     default:
         if (service_chance(s, 0.1) && master != NULL && s->framework_id[0] != '\0' &&
-            s->restores == NULL && master_has_framework(sim, s->framework_id))
+            !sim->config.is_scripted && master_has_framework(sim, s->framework_id))
             master_host_teardown(master, s->framework_id);
         break;
     }
@@ -597,7 +608,7 @@ void services_begin(struct sim *sim, bool has_work)
     s->sim = sim;
     prng_seed(&s->prng, ~sim->seed);
     mark(sim, MARK_WORLD_WITH_SERVICES);
-    s->is_in_zoo = sim->config.has_zoo && !sim->config.has_restores;
+    s->is_in_zoo = sim->config.has_zoo && !sim->config.has_restores && !sim->config.has_stack;
     s->host_count = s->is_in_zoo ? 1 + (size_t)service_draw(s, SERVICE_HOSTS_MAX) : 1;
     s->failover_timeout = timeouts[service_draw(s, ARRAY_COUNT(timeouts))];
     s->haste_ns = service_spread(s, 100 * NS_PER_MS, NS_PER_MIN);
@@ -615,6 +626,8 @@ void services_begin(struct sim *sim, bool has_work)
             restores_begin(s);
             after(sim, &s->trouble, service_spread(s, 10 * NS_PER_S, 10 * NS_PER_MIN));
         }
+        if (sim->config.has_stack)
+            shop_begin(s);
         return;
     }
     service_moves_begin(s);
@@ -652,6 +665,7 @@ void services_free(struct sim *sim)
     timer_cancel(&sim->timers, &s->drainer);
     service_restore_free(s);
     s->restores = restores_free(s->restores);
+    s->shop = shop_free(s->shop);
     work_queue_free(s);
     work_preempt_free(s);
     users_free(s);

@@ -14,6 +14,7 @@
 #include "sim/other_cluster.h"
 #include "sim/process.h"
 #include "sim/restores.h"
+#include "sim/shop.h"
 
 #define STREAM_SILENCE_NS (75 * NS_PER_S)
 #define TYPE(NAME) MESOS__V1__SCHEDULER__CALL__TYPE__##NAME
@@ -197,6 +198,8 @@ static void on_frame(void *ctx, const void *data, size_t size)
         service_moves_offers(host, event->offers);
     else if (event->silent_agents != NULL)
         service_books_silence(host, event->silent_agents);
+    if (sim->config.has_stack)
+        shop_note_event(host->all->shop, event);
     marathon_take_event(host->core, event, service_now(host->all));
     service_host_touch(host);
 }
@@ -239,7 +242,8 @@ static Mesos__V1__FrameworkInfo *make_framework(const struct service_host *host)
         info->capabilities[info->n_capabilities++] = capability;
     }
     // Without this label, a master refuses to mark an agent gone that only the service knows.
-    if (s->sim->config.silence_timeout_ns > 0 || s->has_work || s->restores != NULL) {
+    if (s->sim->config.silence_timeout_ns > 0 || s->has_work || s->restores != NULL ||
+        s->shop != NULL) {
         Mesos__V1__Label *label = WIRE_NEW(arena, Mesos__V1__Label, mesos__v1__label);
         label->key = arena_strdup(arena, FRAMEWORK_SERVICE_LABEL);
         info->labels = WIRE_NEW(arena, Mesos__V1__Labels, mesos__v1__labels);

@@ -141,6 +141,8 @@ struct services {
     struct comeback *comeback; // NULL: the state is in ZooKeeper
     // ---- restores during faults: restores.h ----
     struct restores *restores; // NULL: this world has none
+    // ---- the releases of a stack: shop.h ----
+    struct shop *shop; // NULL: this world has none
     // ---- runs, a job and a pod: work_users.c, work_books.c ----
     bool has_work;
     struct timer work;

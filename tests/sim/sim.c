@@ -22,6 +22,7 @@
 #include "sim/restores.h"
 #include "sim/run.h"
 #include "sim/services.h"
+#include "sim/shop.h"
 
 uint64_t steps_taken __attribute__((weak)); // nobody takes them unless -Dsteps=true
 
@@ -255,6 +256,14 @@ static bool has_restores(const struct sim *sim, const struct sim_options *option
            (!sim->config.is_large && !options->services && sim->seed % 16 == 4);
 }
 
+// One world in 32.
+static bool has_stack(const struct sim *sim, const struct sim_options *options)
+{
+    bool is_any = !sim->config.is_large && !options->services && !options->outages &&
+                  !options->restores && !options->pools;
+    return options->stacks || (is_any && sim->seed % 32 == 6);
+}
+
 // By the seed, too.
 static void choose_group(struct sim *sim, const struct sim_options *options)
 {
@@ -278,7 +287,9 @@ static struct sim *begin(uint64_t seed, const struct sim_options *options, uint6
     sim->scratch = arena_new(64 * 1024, 0);
     prng_seed(&sim->prng, seed);
     draw_config(sim, options->large);
-    if (is_pool(sim, options)) {
+    if (has_stack(sim, options)) {
+        shop_configure(sim);
+    } else if (is_pool(sim, options)) {
         pool_configure(sim);
         master_group_begin(sim);
     } else if (options->outages) {
@@ -356,6 +367,8 @@ void sim_run(uint64_t seed, const struct sim_options *options, struct sim_result
         outages_play(sim);
     } else if (sim->config.has_restores) {
         restores_play(sim);
+    } else if (sim->config.has_stack) {
+        shop_play(sim);
     } else {
         sim_run_until(sim, sim->now.mono + sim->config.trouble_ns);
         faults_end(sim);

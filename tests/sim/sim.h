@@ -55,8 +55,10 @@ struct config {
     size_t max_ping_timeouts;
     int64_t silence_timeout_ns; // --agent_silence_timeout; 0: none
     bool is_pool;               // see pool.c
-    bool is_scripted;           // outages.c, pool.c or restore_world.c makes the service's work
-    bool has_restores;          // it is the latter
+    bool is_scripted;           // a scene, and not service_users.c, makes the service's work
+    bool has_restores;          // see restores.h
+    bool has_stack;             // see shop.h
+    bool has_sound_containers;  // they fail only by a fault of faults.c
     int64_t reregister_timeout_ns, offer_timeout_ns, allocation_interval_ns;
     int64_t recovery_timeout_ns; // how long executors wait for their agent
     size_t max_completed_frameworks, max_completed_tasks, max_unreachable_tasks;

@@ -9,6 +9,7 @@ test('sim-scavengers', program_targets['mesos-sim'], suite: 'unit', timeout: 600
 test('sim-pools', program_targets['mesos-sim'], suite: 'unit', timeout: 600, args: ['--pools', '--seeds=6'])
 test('sim-outages', program_targets['mesos-sim'], suite: 'unit', timeout: 600, args: ['--outages', '--seeds=6'])
 test('sim-restores', program_targets['mesos-sim'], suite: 'unit', timeout: 600, args: ['--restores', sanitized ? '--seeds=4' : '--seeds=20'])
+test('sim-stacks', program_targets['mesos-sim'], suite: 'unit', timeout: 600, args: ['--stacks', sanitized ? '--seeds=6' : '--seeds=30'])
 test('sim-more-seeds', program_targets['mesos-sim'], suite: 'long', timeout: 600, args: ['--first=41', '--seeds=160'])
 # Seeds that once failed. The part `sim` of tests/run adds some that follow from the commit.
 foreach seed : [516, 552, 605, 911, 924, 936, 1046, 1123, 1214, 1295, 1341, 1436, 1456, 1468, 1584, 1634, 1658, 1790, 1791, 2559, 4873,
