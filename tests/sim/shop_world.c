@@ -96,6 +96,17 @@ static const char *explain(struct shop *shop, const char *text)
     return text;
 }
 
+// A step waits for its node until a person gives that up. Call when all agents are active.
+static void mark_lost_nodes_gone(struct sim *sim)
+{
+    const struct json_tree *shown = service_get(&sim->services->hosts[0], "/v2/tasks", NULL);
+    JSON_TREE_FOREACH (json_tree_get(shown, "tasks"), task)
+        if (strcmp(json_tree_text(task, "appId"), "/shop/step") == 0 &&
+            strcmp(json_tree_text(task, "state"), "TASK_UNREACHABLE") == 0 &&
+            !master_has_active_agent(sim, json_tree_text(task, "slaveId")))
+            operator_mark_gone(sim, json_tree_text(task, "slaveId"));
+}
+
 static const char *lacks_end(struct sim *sim)
 {
     struct shop *shop = sim->services->shop;
@@ -107,6 +118,7 @@ static const char *lacks_end(struct sim *sim)
     for (size_t i = 0; i < sim->config.agent_count; i++)
         if (!master_has_active_agent(sim, sim->agents[i].id))
             return "an agent is not active";
+    mark_lost_nodes_gone(sim);
     for (const struct shop_release *r = view->releases; r < view->releases + view->count; r++)
         if (shop_is_in(r, "resolving") || shop_is_in(r, "waiting") || shop_is_in(r, "deploying"))
             return explain(shop, "a release has not ended");
