@@ -1,17 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
-"""docs/services/releases.md on the README's cluster, which bob's backlog keeps full. CI runs on m4, a plain agent."""
+"""release_story.py on the README's cluster, which bob's backlog keeps full. CI runs on m4, a plain agent."""
 
 import re
+import time
 
 import pytest
 
 import django_blog
-import pages
+import release_story
 import team_cluster
-import team_story
-from lab import VERSION_1_TREES, has_version_1, wait_for
-
-PAGE = "docs/services/releases.md"
+from lab import VERSION_1_TREES, has_version_1
 
 pytestmark = pytest.mark.soak
 
@@ -23,42 +21,13 @@ def add_agent(lab):
     return agent
 
 
-def test_three_releases_of_a_django_site_lose_no_request(lab, tmp_path):
+def test_ci_ends_on_the_last_good_release_and_loses_no_request(lab, tmp_path):
     django_blog.make_layers()
     images, reader = team_cluster.make_cluster(lab, tmp_path)
-    login, runner = lab.machines[0], add_agent(lab)
-    story = team_story.Story(lab, reader, "blog.example.org")
+    story = release_story.Story(lab, reader, images, add_agent(lab))
     story.start_ingress()
-    login.check("sbatch --array=1-1000 --time=10 --chdir=/tmp --output=/dev/null --wrap='sleep 120'", "bob")
-    login.wait("squeue -h -t PD -o %r | grep -x Resources", "bob")
-
-    files = {info.split()[1]: content for _, _, info, content in pages.read_blocks(PAGE) if info.startswith("yaml ")}
-    for machine in login, runner:
-        machine.write("/home/ann/compose.yaml", files["compose.yaml"])
-    token = re.search(r"MESOS_TOKEN=\S+", login.check("mesos logins add team-ci --project=team"))[0]
-    script = files[".gitlab-ci.yml"].partition("- ")[2]
-
-    def run_pipeline():
-        status, output = runner.run(f"export {token}; {script}", "ann", timeout=900)
-        print(output)
-        return status
-
-    django_blog.push(images, 1)
-    reader.turn_to(PAGE)
-    reader.follow("Run the migration before the new code")
-    wait_for(lambda: story.visit()[0] == "Blog 1", "the site")
-    database = story.list_tasks("/team/blog/db")[0]["id"]
-
-    with story.steady_visits() as visits:
-        django_blog.push(images, 2)
-        reader.follow("Release a new push")
-        assert (run_pipeline(), story.visit()[0]) == (0, "Blog 2")
-        django_blog.push(images, 3, before="sleep 20")
-        assert (run_pipeline(), story.visit()[0]) == (0, "Blog 3")
-        serving = {task["id"] for task in story.list_tasks("/team/blog/web")}
-        django_blog.push(images, 4, before="sleep 6 && false")
-        assert (run_pipeline(), story.visit()[0]) == (1, "Blog 3")
-    reader.check_all_ran()
-    assert {page for page, _ in visits} == {"Blog 1", "Blog 2", "Blog 3"}, visits
-    assert {task["id"] for task in story.list_tasks("/team/blog/web")} == serving
-    assert story.list_tasks("/team/blog/db")[0]["id"] == database
+    story.login.check("sbatch --array=1-1000 --time=10 --chdir=/tmp --output=/dev/null --wrap='sleep 120'", "bob")
+    story.login.wait("squeue -h -t PD -o %r | grep -x Resources", "bob")
+    for stage in release_story.STAGES:
+        print(time.strftime("%T"), stage.__name__, flush=True)
+        stage(story)
