@@ -151,7 +151,8 @@ def test_restored_work_waits_for_the_admin_and_late_removals_are_named(secure):
                          ("admin", {"id": "/for-ann", "user": "ann"}),
                          ("ann", {"id": "/shop/web", "user": "project:shop", "container": image, "networks": bridge})):
             body = {"cmd": "sleep 1000", "cpus": 0.1, "mem": 32, **app}
-            wait_for(lambda who=who, body=body: secure.request(who, "POST", "/v2/apps", body, to=secure.service).status == 201, 30, app["id"])
+            wait_for(lambda who=who, body=body: secure.request(who, "POST", "/v2/apps", body, to=secure.service).status == 201,
+                     30, app["id"])
 
     def list_running():
         return {one["appId"] for one in service.get("/v2/tasks")["tasks"] if one["state"] == "TASK_RUNNING"}

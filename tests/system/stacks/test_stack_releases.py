@@ -337,7 +337,8 @@ def test_the_cluster_finishes_a_release_whose_command_is_gone_or_replaced(team):
         command.kill()
     await_outcomes(("rollback", "succeeded"), ("deploy", "failed"))
     assert find_release(team) == ("one", 1, 1)
-    harness.wait_for(lambda: "Release 2 of the stack /ann/shop has failed" in team.lab.run("ann", "mesos", "status").stdout, 60, "the problem")
+    harness.wait_for(lambda: "Release 2 of the stack /ann/shop has failed" in team.lab.run("ann", "mesos", "status").stdout,
+                     60, "the problem")
 
     with start("bad", "--watch=600") as older:
         await_outcomes(("deploy", "deploying"))

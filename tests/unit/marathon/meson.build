@@ -31,6 +31,9 @@ test('marathon-cron', executable('test_marathon_cron', 'test_cron.c', dependenci
 test('marathon-named-volumes',
   executable('test_marathon_named_volumes', 'test_named_volumes.c', link_whole: marathon_world, dependencies: [marathon_dep, cmocka_dep]),
   suite: 'unit', timeout: 120)
+test('marathon-volume-moves',
+  executable('test_marathon_volume_moves', 'test_volume_moves.c', link_whole: marathon_world, dependencies: [marathon_dep, cmocka_dep]),
+  suite: 'unit', timeout: 120)
 foreach name : ['ends', 'records', 'update', 'views']
   test('marathon-run-' + name,
     executable('test_marathon_run_' + name, 'test_run_' + name + '.c', link_whole: marathon_world, dependencies: [marathon_dep, cmocka_dep]),
