@@ -118,7 +118,7 @@ class Story(team_story.Story):
 
     def follow_page(self):
         files = {info.split()[1]: content for _, _, info, content in pages.read_blocks(PAGE) if info.startswith("yaml ")}
-        for machine in self.lab.machines:
+        for machine in self.login, self.runner:
             machine.write("/home/ann/compose.yaml", files["compose.yaml"])
         self.token = re.search(r"MESOS_TOKEN=\S+", self.login.check("mesos logins add team-ci --project=team"))[0]
         self.script = files[".gitlab-ci.yml"].partition("- ")[2]
@@ -130,7 +130,7 @@ class Story(team_story.Story):
         self.reader.check_all_ran()
         (task,) = self.list_tasks(DB)
         self.database = task["id"]
-        self.login = self.balancer = self.find_node(task)  # this node keeps its power
+        self.balancer = self.find_node(task)  # this node keeps its power
         wait_for(lambda: ANSWER.fullmatch(str(self.visit()[0])), "the site")
 
     # ---- overlapping deploys ----
@@ -285,7 +285,8 @@ class Story(team_story.Story):
         self.monitor.failing.add(f"migrate/{version}")
         with self.stage(losses=losses):
             self.start_job(version, rolls_back=False).expect(1, "/team/blog/migrate has failed")
-            victim = next(node for node in map(self.find_node, self.list_replicas()) if node is not self.login)
+            victim = next(node for node in map(self.find_node, self.list_replicas()) if node is not self.balancer)
+            self.login = next(master for master in self.lab.machines[:3] if master is not victim)
             with self.monitor.holding(good):
                 victim.cut_power()
                 self.monitor.wait_until_held(good)
