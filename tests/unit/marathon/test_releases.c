@@ -406,10 +406,9 @@ static void test_an_edit_of_an_idle_service_proves_no_release(void **state)
     world_close(w);
 }
 
-static void test_a_refused_release_gives_way_to_the_rollback_that_it_superseded(void **state)
+// So many deploys supersede a waiting rollback and each other, and the last one is refused.
+static void supersede_rollback(struct world *w, int count)
 {
-    struct world world, *w = &world;
-    open_stack(w, state);
     deploy(w, UNDOES "'watchSeconds':1,", "slow", "two");
     for (int i = 0; i < 3; i++) {
         run(w, 4);
@@ -417,14 +416,74 @@ static void test_a_refused_release_gives_way_to_the_rollback_that_it_superseded(
     }
     run(w, 1);
     expect_history(w, "rollback waiting, deploy failed, deploy succeeded");
-    expect_answer(w, "PUT", "/v2/stacks/s",
-                  "{'removeOrphans':true,'apps':[{'id':'new','cmd':'x'," SERVICE "}]}", 200, "");
+    for (int i = 0; i < count; i++)
+        expect_answer(w, "PUT", "/v2/stacks/s",
+                      "{'removeOrphans':true,'apps':[{'id':'new','cmd':'x'," SERVICE "}]}", 200,
+                      "");
     expect_answer(w, "PUT", "/v2/apps/s/new", "{'cmd':'x','instances':0}", 201, "");
     world_end_task(w, world_task(w, "/s/step", 0), TASK(FAILED));
     run(w, 40);
+}
+
+static void test_a_refused_release_gives_way_to_the_rollback_that_it_superseded(void **state)
+{
+    struct world world, *w = &world;
+    open_stack(w, state);
+    supersede_rollback(w, 1);
     expect_history(w, "rollback succeeded, deploy refused, rollback superseded, deploy failed, "
                       "deploy succeeded");
     expect_web(w, 2, "one");
+    world_close(w);
+}
+
+static void test_a_rollback_that_has_left_the_history_is_made_again(void **state)
+{
+    struct world world, *w = &world;
+    open_stack(w, state);
+    supersede_rollback(w, 12);
+    expect_answer(w, "GET", "/v2/stacks/s/releases/3", "", 404, "");
+    expect_at(w, "/v2/stacks/s/releases/16", "{'restores':1,'state':'succeeded'}");
+    expect_web(w, 2, "one");
+    world_close(w);
+}
+
+static void test_scaling_down_ends_the_instances_that_serve_last(void **state)
+{
+    struct world world, *w = &world;
+    open_stack(w, state);
+    deploy(w, "", "1", "two");
+    run(w, 1);
+    w->holds_tasks = true;
+    fail_tasks(w, "one");
+    deploy(w, "", "slow", "three");
+    run(w, 1);
+    expect_answer(w, "PATCH", "/v2/apps/s/web?force=true", "{'instances':3}", 200, "");
+    run(w, 5);
+    assert_int_equal(world_count(w, "/s/web"), 3); // the third one is still starting
+    expect_answer(w, "PATCH", "/v2/apps/s/web?force=true", "{'instances':2}", 200, "");
+    run(w, 1);
+    expect_web(w, 2, "two");
+    world_close(w);
+}
+
+static void test_a_crash_loop_is_not_kept_as_the_good_definition(void **state)
+{
+    struct world world, *w = &world;
+    open_stack(w, state);
+    order(w, "stop");
+    run(w, 2);
+    deploy(w, "", "1", "two");
+    for (int i = 0; i < 4; i++) {
+        fail_tasks(w, "two");
+        while (world_count(w, "/s/web") < 2)
+            run(w, 1);
+    }
+    w->holds_tasks = true;
+    deploy(w, "", "1", "three");
+    run(w, 1);
+    fail_tasks(w, "two");
+    run(w, 10);
+    expect_web(w, 2, "three");
     world_close(w);
 }
 
@@ -574,6 +633,24 @@ static void test_the_good_digest_outlasts_its_version(void **state)
     world_close(w);
 }
 
+static void test_a_rollback_to_a_release_without_a_digest_runs_one_push(void **state)
+{
+    static const char body[] =
+        "{'removeOrphans':true,'apps':[{'id':'web','cmd':'%s'," SERVICE "," WITH_IMAGE "}%s]}";
+    static const char worker[] = ",{'id':'worker','cmd':'x'," SERVICE "," WITH_IMAGE "}";
+    struct world world, *w = &world;
+    open_world_with_images(w, state);
+    expect_answer(w, "PUT", "/v2/stacks/s", FORMAT(w, body, "one", worker), 200, "");
+    expect_answer(w, "PUT", "/v2/stacks/s", FORMAT(w, body, "two", ""), 200, "");
+    run_with_push(w, 5, 1);
+    order(w, "rollback?to=1");
+    run_with_push(w, 10, 2);
+    expect_web(w, 1, "one");
+    assert_string_equal(world_task(w, "/s/web", 0)->digest, digest_of_push(w, 1));
+    assert_string_equal(world_task(w, "/s/worker", 0)->digest, digest_of_push(w, 1));
+    world_close(w);
+}
+
 static void test_a_restart_goes_in_order_with_one_watch(void **state)
 {
     struct world world, *w = &world;
@@ -692,6 +769,10 @@ int main(void)
         cmocka_unit_test(test_an_edit_of_an_idle_service_proves_no_release),
         cmocka_unit_test(test_a_refused_release_gives_way_to_the_rollback_that_it_superseded),
         cmocka_unit_test(test_a_waiting_release_ends_no_instance_that_serves_alone),
+        cmocka_unit_test(test_a_rollback_that_has_left_the_history_is_made_again),
+        cmocka_unit_test(test_scaling_down_ends_the_instances_that_serve_last),
+        cmocka_unit_test(test_a_crash_loop_is_not_kept_as_the_good_definition),
+        cmocka_unit_test(test_a_rollback_to_a_release_without_a_digest_runs_one_push),
         cmocka_unit_test(test_a_failed_release_can_still_succeed),
         cmocka_unit_test(test_a_clock_that_is_set_back_delays_no_rollback),
         cmocka_unit_test(test_a_superseded_step_does_not_begin),

@@ -33,6 +33,8 @@ enum { EXTRA_MS = 900000 };  // for which an update without headway may exceed i
 
 // ---- which instances to kill first ----
 
+enum { RANK_SERVING = 5 };
+
 // Lower ranks are killed first: unreachable, then without a task or already being killed, then
 // starting, then unhealthy, then not yet ready, then silent without volumes, then ready.
 static int rank(const struct instance *i)
@@ -47,7 +49,7 @@ static int rank(const struct instance *i)
         return 3;
     if (!instance_is_ready(i) && !i->is_unheard)
         return 4;
-    return i->is_silent && i->reservation == NULL ? 5 : 6;
+    return i->is_silent && i->reservation == NULL ? RANK_SERVING : RANK_SERVING + 1;
 }
 
 // An instance of a release that was given up may be about to crash, although it runs.
@@ -140,6 +142,18 @@ static size_t above(size_t a, size_t b)
     return a > b ? a - b : 0;
 }
 
+static bool serves_nobody(const struct instance *i)
+{
+    return instance_is_alive(i) && rank(i) < RANK_SERVING && !serves_data(i);
+}
+
+// Leaves `most` instances. Those that serve end last, even if their release was superseded.
+static void stop_surplus(struct marathon *m, struct app *app, size_t most)
+{
+    stop_some(m, app, above(app_count_alive(app), most), serves_nobody);
+    stop_some(m, app, above(app_count_alive(app), most), instance_is_alive);
+}
+
 static bool is_fresh(const struct instance *i)
 {
     return instance_is_alive(i) && !instance_is_outdated(i);
@@ -184,7 +198,7 @@ static void scale(struct marathon *m, struct app *app)
         return;
     }
     app_note_surplus(app);
-    stop_some(m, app, alive - wanted, instance_is_alive);
+    stop_surplus(m, app, wanted);
 }
 
 bool instance_is_idle(const struct instance *i)
@@ -498,11 +512,6 @@ static void limit_extra(struct marathon *m, struct app *app)
         stop_some(m, app, 1, is_unproven);
 }
 
-static bool is_unready(const struct instance *i)
-{
-    return instance_is_alive(i) && !instance_seems_ready(i);
-}
-
 // Call while a change cannot begin. Replaces the instances that are lost with their nodes, and ends
 // the surplus if those return.
 static void keep_old(struct marathon *m, struct app *app)
@@ -514,8 +523,7 @@ static void keep_old(struct marathon *m, struct app *app)
     if (kept == 0 || app->current.spec.is_daemon)
         return;
     app_add_instances(app, above(kept, alive));
-    stop_some(m, app, above(alive, most), is_unready); // before those of a superseded release
-    stop_some(m, app, above(app_count_alive(app), most), instance_is_alive);
+    stop_surplus(m, app, most);
 }
 
 // Nothing happens when a new instance has run long enough, so a timer settles the app then.

@@ -84,7 +84,8 @@ static void prepare_return(struct app *app, const struct change *change)
 static void choose_former(struct app *app, struct change *change)
 {
     struct deployed *own = deployed(app);
-    bool may_be_good = own->former == NULL || own->former->is_good;
+    bool only_crashes = watch_is_looping(app) && watch_has_failed_release(app);
+    bool may_be_good = own->former != NULL ? own->former->is_good : !only_crashes;
     if (own->former == NULL) {
         own->former = mem_alloc(sizeof(*own->former));
         *own->former = (struct former){.text = app_store(app),

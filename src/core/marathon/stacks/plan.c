@@ -163,11 +163,11 @@ static const char *find_digest(const struct app *app, const char *image)
                : NULL;
 }
 
-// A service gets the digest that was just looked up, or keeps its own, or takes another service's.
-static void choose_digest(struct plan *p, struct change *change)
+// A service gets its image's digest from `given`, or keeps its own, or takes another service's.
+static void choose_digest(struct plan *p, struct change *change, const struct json_tree *given)
 {
     const char *image = change->definition->container->docker->image;
-    const char *fresh = json_tree_get(p->release->digests, image)->text;
+    const char *fresh = json_tree_get(given, image)->text;
     const char *own = find_digest(app_find(p->call->marathon, change->id), image);
     const char *digest = fresh ?: own;
     SERVICES_FOREACH (p->release->stack, other)
@@ -200,7 +200,7 @@ static bool read_service(struct plan *p, struct json_tree *given, struct place *
         return false;
     }
     if (runtime_has_tag(change.definition->container))
-        choose_digest(p, &change);
+        choose_digest(p, &change, p->release->digests);
     add(p, change);
     return true;
 }
@@ -247,6 +247,8 @@ static bool plan_rollback(struct plan *p)
                                   is_damaged ? "its record is damaged" : "another app has its id");
             return false;
         }
+        if (change.digest == NULL && runtime_has_tag(change.definition->container))
+            choose_digest(p, &change, target->images); // no task had resolved its tag
         change.skips_step = json_tree_is_true(one, "stepDone") ||
                             (target->is_good && change.definition->run_once != NULL &&
                              change.definition->schedule == NULL);

@@ -357,7 +357,7 @@ static void judge(struct release *r)
 }
 
 // A rollback that was never applied is made again: at once if a release that came to nothing has
-// superseded it, and for some minutes if it was refused.
+// superseded it, or if it has left the history, and for some minutes if it was refused.
 static bool needs_rollback(const struct release *r)
 {
     const struct release *former = stack_find_release(r->stack, r->rolled_back_by);
@@ -365,7 +365,7 @@ static bool needs_rollback(const struct release *r)
     if (r->state != RELEASE_FAILED || !r->rolls_back || stack_pending(r->stack) != NULL)
         return false;
     if (former == NULL || former->state != RELEASE_REFUSED)
-        return r->rolled_back_by == 0 || former != NULL;
+        return true;
     if (now - r->ended_at > (int64_t)RETRIES * RETRY_MS)
         return false;
     stack_wake_in(r->stack, RETRY_MS);
