@@ -42,6 +42,25 @@ static const struct shop_release *find_applied_before(const struct shop_view *vi
     return NULL;
 }
 
+// Returns the release whose definitions `r` runs: itself, or the one that it has followed. Or NULL.
+static const struct shop_release *find_content(const struct shop_view *view,
+                                               const struct shop_release *r)
+{
+    RELEASES_FOREACH (view, one)
+        if (one->has_changes && one->number <= r->number)
+            return one;
+    return NULL;
+}
+
+// Whether the definitions of `r` have failed under a later release, which has changed none.
+static bool has_failed_later(const struct shop_view *view, const struct shop_release *r)
+{
+    RELEASES_FOREACH (view, one)
+        if (one->is_applied && shop_is_in(one, "failed") && find_content(view, one) == r)
+            return true;
+    return false;
+}
+
 const struct shop_release *shop_find_active(const struct shop_view *view)
 {
     return find_applied_before(view, INT64_MAX);
@@ -320,7 +339,7 @@ static void check_outcome(struct shop *shop, const struct shop_view *seen,
     if (shop_is_in(r, "waiting"))
         mark(shop->sim, MARK_RELEASE_WAITED);
     if (does(r, "deploy") && r->has_changes && shop_is_in(r, "succeeded") &&
-        !shop_has_idle(&shop->view.state))
+        !shop_has_idle(&shop->view.state) && !has_failed_later(seen, r))
         EXPECT(r->is_good, "has succeeded, and is not good");
     if (!r->is_good)
         return;
@@ -357,6 +376,11 @@ static struct shop_state follow(struct shop *shop, struct shop_view *seen,
             r->order = was->order;
             r->before = was->before;
             r->after = was->after;
+            // A crash soon after a success is undone if the deploy of those definitions asks for
+            // it.
+            if (shop_is_in(was, "succeeded") && shop_is_in(r, "failed") && !does(r, "stop") &&
+                find_content(seen, r) != NULL)
+                r->order.rolls_back |= find_content(seen, r)->order.rolls_back;
         } else if (order != NULL && count == 0 && does(r, order->action)) {
             r->order = *order;
         } else {

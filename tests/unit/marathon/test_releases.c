@@ -227,6 +227,23 @@ static void test_a_late_crash_loop_is_rolled_back(void **state)
     world_close(w);
 }
 
+static void test_a_late_crash_undoes_no_stop(void **state)
+{
+    struct world world, *w = &world;
+    open_stack(w, state);
+    deploy(w, UNDOES, "1", "late");
+    run(w, 1);
+    fail_tasks(w, "late");
+    order(w, "stop");
+    run(w, 2);
+    expect_answer(w, "PATCH", "/v2/apps/s/web", "{'instances':2}", 200, "");
+    run(w, 1);
+    crash_web(w);
+    expect_history(w, "stop succeeded, deploy superseded, deploy succeeded");
+    assert_int_equal(world_count(w, "/s/db"), 0);
+    world_close(w);
+}
+
 static void test_a_repeated_deploy_is_rolled_back_too(void **state)
 {
     struct world world, *w = &world;
@@ -773,6 +790,7 @@ int main(void)
         cmocka_unit_test(test_scaling_down_ends_the_instances_that_serve_last),
         cmocka_unit_test(test_a_crash_loop_is_not_kept_as_the_good_definition),
         cmocka_unit_test(test_a_rollback_to_a_release_without_a_digest_runs_one_push),
+        cmocka_unit_test(test_a_late_crash_undoes_no_stop),
         cmocka_unit_test(test_a_failed_release_can_still_succeed),
         cmocka_unit_test(test_a_clock_that_is_set_back_delays_no_rollback),
         cmocka_unit_test(test_a_superseded_step_does_not_begin),

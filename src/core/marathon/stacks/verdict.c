@@ -281,6 +281,8 @@ const struct app *stack_find_late_crash(const struct stack *s, bool must_loop)
     const struct release *r = stack_active(s), *current = stack_current(s);
     if (r == NULL || current == NULL || r->state != RELEASE_SUCCEEDED || r->watch_ms == 0)
         return NULL;
+    if (r->action == ACTION_STOP) // its rollback would start all services
+        return NULL;
     const struct release *first = current->superseded_by == r->number ? r : current;
     return marathon_now_ms(s->marathon) - first->ended_at <= PROBATION_MS
                ? stack_find_crashed(s, must_loop)
