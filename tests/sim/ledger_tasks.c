@@ -299,6 +299,8 @@ void ledger_task_recorded(struct ledger *l, const char *framework_id, const char
 {
     struct book_task *task = find_task(l, framework_id, task_id);
     task->is_recorded = true;
+    if (!task->is_launched && l->sim->config.has_stack)
+        return; // it has ended while the master held its launch back for a range of ids
     REQUIRE(l->sim,
             task->cpus == resources_scalar(asked, "cpus") &&
                 task->mem == resources_scalar(asked, "mem"),

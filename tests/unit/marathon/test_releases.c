@@ -483,6 +483,27 @@ static void test_scaling_down_ends_the_instances_that_serve_last(void **state)
     world_close(w);
 }
 
+static void test_a_stuck_release_replaces_lost_instances_that_were_not_ready(void **state)
+{
+    struct world world, *w = &world;
+    open_stack(w, state);
+    fail_tasks(w, "one");
+    world_turn(w, 1);
+    deploy(w, "", "bad", "two");
+    world_store(w);
+    world_crash(w);
+    run(w, 10);
+    expect_at(w, "/v2/stacks/s/releases/2", "{'state':'failed'}");
+    expect_web(w, 2, "one");
+    size_t first = w->task_count, replaced = 0;
+    world_lose_agent(w, world_task(w, "/s/web", 0)->agent);
+    run(w, 400);
+    for (const struct world_task *t = w->tasks + first; t < w->tasks + w->task_count; t++)
+        replaced += strcmp(t->info->command->value, "one") == 0;
+    assert_in_range(replaced, 1, 2);
+    world_close(w);
+}
+
 static void test_a_crash_loop_is_not_kept_as_the_good_definition(void **state)
 {
     struct world world, *w = &world;
@@ -791,6 +812,7 @@ int main(void)
         cmocka_unit_test(test_a_crash_loop_is_not_kept_as_the_good_definition),
         cmocka_unit_test(test_a_rollback_to_a_release_without_a_digest_runs_one_push),
         cmocka_unit_test(test_a_late_crash_undoes_no_stop),
+        cmocka_unit_test(test_a_stuck_release_replaces_lost_instances_that_were_not_ready),
         cmocka_unit_test(test_a_failed_release_can_still_succeed),
         cmocka_unit_test(test_a_clock_that_is_set_back_delays_no_rollback),
         cmocka_unit_test(test_a_superseded_step_does_not_begin),

@@ -5,6 +5,7 @@
 //   {"definition", "version", "scaled", "configured", "removed"}
 //   "former", "part"   during a change: the former version in the same form, and the step
 //   "kept"             if that version is the last good one: how many instances must have it
+//   "held"             how many instances the app keeps while the change waits for its turn
 //   "unknown"          the unknown fields of its last request
 //   "undone"           what the service has undone since
 //   "beforeStop"       while it is stopped: its former number of instances
@@ -74,6 +75,8 @@ char *app_store_whole(const struct app *app)
         buf_printf(&whole, ",\"former\":%s,\"part\":%zu", own->former->text, own->former->part);
     if (own->former != NULL && own->former->is_good)
         buf_printf(&whole, ",\"kept\":%zu", own->former->kept);
+    if (own->former != NULL && own->former->held > 0)
+        buf_printf(&whole, ",\"held\":%zu", own->former->held);
     if (own->unknown != NULL)
         buf_printf(&whole, ",\"unknown\":%s", own->unknown);
     if (own->undone != NULL) {

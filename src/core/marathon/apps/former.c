@@ -2,6 +2,8 @@
 
 #include "marathon/apps/former.h"
 
+#include <sys/param.h>
+
 #include "marathon/apps/census.h"
 #include "marathon/definition/maker.h"
 #include "marathon/definition/rollout.h"
@@ -67,6 +69,7 @@ void steps_read_former(struct app *app, const struct json_tree *stored)
         return;
     former->is_good = json_tree_has(stored, "kept");
     former->kept = (size_t)json_tree_integer(stored, "kept");
+    former->held = (size_t)json_tree_integer(stored, "held");
 }
 
 const struct version *steps_former_version(struct app *app)
@@ -189,9 +192,11 @@ void former_keep_at_least(struct app *app, size_t count)
 
 void former_keep_at_most(struct app *app, size_t count)
 {
-    if (former_kept(app) <= count)
+    struct former *former = deployed(app)->former;
+    if (former == NULL || MAX(former->kept, former->held) <= count)
         return;
-    deployed(app)->former->kept = count;
+    former->kept = MIN(former->kept, count);
+    former->held = MIN(former->held, count);
     marathon_keep(app->marathon, &stored_app, app->id);
 }
 
@@ -201,7 +206,7 @@ void former_distrust(struct app *app)
     if (former == NULL)
         return;
     former->is_good = false;
-    former->kept = 0;
+    former->kept = former->held = 0;
     marathon_keep(app->marathon, &stored_app, app->id);
 }
 

@@ -38,9 +38,10 @@ struct fallback {
 struct former {
     char *text; // as app_store wrote it
     char *role;
-    size_t part;        // the current step of a change in steps
-    bool is_good;       // it is the app's last good definition
-    size_t kept;        // how many instances must still have it; 0 unless it is good
+    size_t part;  // the current step of a change in steps
+    bool is_good; // it is the app's last good definition
+    size_t kept;  // how many instances must still have it; 0 unless it is good
+    size_t held;  // so many instances the app keeps while the change waits, also if it is not good
     bool has_failed;    // the app's last failure was an early one of this definition. Not stored
     bool has_cut_delay; // for the instances that are missing now. Not stored
     struct fallback fallback;
@@ -74,11 +75,11 @@ size_t former_kept(const struct app *app);
 // definition is good.
 void former_keep_ready(struct app *app);
 void former_keep_at_least(struct app *app, size_t count);
-void former_keep_at_most(struct app *app, size_t count);
-void former_distrust(struct app *app);                 // it is not good any more
-void former_note_failure(const struct instance *i);    // of a task of any definition
-void former_note_final_exit(const struct instance *i); // by its `restartPolicy`
-void former_settle(struct app *app);                   // call after the app was settled
+void former_keep_at_most(struct app *app, size_t count); // lowers `held` too
+void former_distrust(struct app *app);                   // it is not good any more
+void former_note_failure(const struct instance *i);      // of a task of any definition
+void former_note_final_exit(const struct instance *i);   // by its `restartPolicy`
+void former_settle(struct app *app);                     // call after the app was settled
 
 // ---- falling back; likewise ----
 void former_note_launch(const struct instance *i);

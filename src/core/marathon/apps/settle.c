@@ -516,7 +516,10 @@ static void limit_extra(struct marathon *m, struct app *app)
 // the surplus if those return.
 static void keep_old(struct marathon *m, struct app *app)
 {
+    const struct deployed *own = deployed(app);
     size_t kept = former_kept(app), alive = app_count_alive(app);
+    if (own->change != NULL && own->plan == PLAN_NONE && WIRE_GET(own->former, held) > kept)
+        kept = own->former->held;
     size_t most = kept > app->current.spec.instances ? kept : app->current.spec.instances;
     if (app_runs_once(app)) // it would start the former step, only to be killed for the new one
         stop_some(m, app, SIZE_MAX, is_waiting);

@@ -11,6 +11,7 @@
 #include "marathon/apps/steps.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "auth/roster.h"
 #include "base/log.h"
@@ -84,9 +85,8 @@ static void prepare_return(struct app *app, const struct change *change)
 static void choose_former(struct app *app, struct change *change)
 {
     struct deployed *own = deployed(app);
-    bool only_crashes = watch_is_looping(app) && watch_has_failed_release(app);
-    bool may_be_good = own->former != NULL ? own->former->is_good : !only_crashes;
-    if (own->former == NULL) {
+    bool is_new = own->former == NULL;
+    if (is_new) {
         own->former = mem_alloc(sizeof(*own->former));
         *own->former = (struct former){.text = app_store(app),
                                        .version.time = app->current.time,
@@ -101,10 +101,13 @@ static void choose_former(struct app *app, struct change *change)
         return;
     }
     own->former->part = 0; // nobody has approved the definition that is being replaced
-    if (may_be_good && may_take_places(app->marathon, app->current.definition, change->definition))
-        former_keep_ready(app);
-    else
+    if (!may_take_places(app->marathon, app->current.definition, change->definition) ||
+        (is_new && watch_is_looping(app) && watch_has_failed_release(app))) {
         former_distrust(app);
+    } else if (is_new || own->former->is_good) {
+        own->former->held = MIN(app_count_alive(app), app->current.spec.instances);
+        former_keep_ready(app);
+    }
     // Only a good definition is known to fit the app's reservations.
     if (!own->former->is_good &&
         (app->current.spec.volume_count > 0 || volumes_have_persistent(change->definition)))
