@@ -74,7 +74,7 @@ struct shop {
     // ---- shop_users.c ----
     struct timer user_timer;
     struct build builds[SHOP_BUILDS_MAX]; // the first one stands for the database
-    bool was_scaled_early[SHOP_SERVICES]; // before it had ever run
+    bool was_forced_early[SHOP_SERVICES]; // by a scaling or an edit, before it had ever run
     unsigned last_build, last_edit, last_deploy;
     // ---- shop_releases.c ----
     struct shop_view view;

@@ -291,8 +291,10 @@ static void apply(struct shop *shop, struct shop_view *seen, struct shop_release
     r->after = *state;
     for (enum shop_service one = 0; one < SHOP_SERVICES; one++) {
         shop->builds[state->of[one].build].is_applied = true;
-        if (does(r, "edit") && r->order.is_forced)
-            shop->builds[shop_build_of(state, one)].is_forced = true;
+        if (!does(r, "edit") || !r->order.is_forced)
+            continue;
+        shop->builds[shop_build_of(state, one)].is_forced = true;
+        shop->was_forced_early[one] |= shop_build_of(state, one) == 0; // its tag is not resolved
     }
     if (former != NULL && shop_is_in(former, "succeeded") && does(r, "deploy"))
         seen->kept = shop_count_serving(shop);

@@ -106,7 +106,7 @@ void shop_begin_command(struct shop *shop, struct exec_task *exec)
         check_alone(shop, task);
         shop_tempt_failover(shop);
     } else if (task->service != SHOP_DB) {
-        bool is_forced = build->is_forced || (shop->was_scaled_early[task->service] &&
+        bool is_forced = build->is_forced || (shop->was_forced_early[task->service] &&
                                               !shop->view.has_run[task->service]);
         REQUIRE(shop->sim, shop->builds[build->schema].has_migrated || is_forced,
                 "task %s starts with build %u, whose step has not succeeded: %s", task->id,

@@ -197,7 +197,7 @@ static void scale(struct shop *shop, enum shop_service service)
         // A service that has not run since it was added has no former definition to start with.
         for (unsigned i = 0; !shop->view.has_run[service] && i <= shop->last_build; i++)
             shop->builds[i].is_forced = true;
-        shop->was_scaled_early[service] = !shop->view.has_run[service];
+        shop->was_forced_early[service] = !shop->view.has_run[service];
         app->instances = count;
         app->before_stop = count > 0 ? 0 : app->before_stop;
     }

@@ -689,6 +689,24 @@ static void test_a_rollback_to_a_release_without_a_digest_runs_one_push(void **s
     world_close(w);
 }
 
+static void test_an_edit_before_the_first_task_splits_no_digest(void **state)
+{
+    struct world world, *w = &world;
+    open_world_with_images(w, state);
+    expect_answer(w, "PUT", "/v2/stacks/s",
+                  "{'apps':[{'id':'db','cmd':'x'," SERVICE "},"
+                  "{'id':'web','cmd':'x','dependencies':['db']," SERVICE "," WITH_IMAGE "},"
+                  "{'id':'worker','cmd':'x','dependencies':['db']," SERVICE "," WITH_IMAGE "}]}",
+                  200, "");
+    world_pass(w, 1);
+    expect_answer(w, "PATCH", "/v2/apps/s/web?force=true", "{'cmd':'y'}", 200, "");
+    world_pass(w, 1);
+    pull_and_start(w, world_task(w, "/s/web", 0), 1);
+    run_with_push(w, 10, 2);
+    assert_string_equal(world_task(w, "/s/worker", 0)->digest, digest_of_push(w, 1));
+    world_close(w);
+}
+
 static void test_a_restart_goes_in_order_with_one_watch(void **state)
 {
     struct world world, *w = &world;
@@ -813,6 +831,7 @@ int main(void)
         cmocka_unit_test(test_a_rollback_to_a_release_without_a_digest_runs_one_push),
         cmocka_unit_test(test_a_late_crash_undoes_no_stop),
         cmocka_unit_test(test_a_stuck_release_replaces_lost_instances_that_were_not_ready),
+        cmocka_unit_test(test_an_edit_before_the_first_task_splits_no_digest),
         cmocka_unit_test(test_a_failed_release_can_still_succeed),
         cmocka_unit_test(test_a_clock_that_is_set_back_delays_no_rollback),
         cmocka_unit_test(test_a_superseded_step_does_not_begin),

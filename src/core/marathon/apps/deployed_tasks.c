@@ -159,20 +159,19 @@ void deployed_take_state(struct instance *i)
     }
 }
 
-// The other services of a stack that get the same image in this deployment get its digest too.
+// The other services of a stack that name the same image, and have no digest yet, get this one.
 void deployed_note_digest(struct instance *i)
 {
-    const struct changed_app *change = deployed(i->app)->change;
     const Marathon__App *own = i->app->current.definition;
     app_touch(i->app);
-    if (change == NULL || instance_is_outdated(i) || !definition_is_of_stack(own) ||
-        !runtime_has_tag(own->container))
+    if (instance_is_outdated(i) || !definition_is_of_stack(own) || !runtime_has_tag(own->container))
         return;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     const char *stack = id_parent(arena, i->app->id);
-    for (size_t at = 0; at < change->deployment->changed_count; at++) {
-        struct app *other = app_find(i->marathon, change->deployment->changed[at].id);
-        if (other != NULL && app_lacks_digest(other, &other->current) &&
+    MAP_FOREACH (apps_all(i->marathon), entry) {
+        struct app *other = entry->value;
+        if (!other->is_removed && app_lacks_digest(other, &other->current) &&
+            definition_is_of_stack(other->current.definition) &&
             strcmp(other->current.definition->container->docker->image,
                    own->container->docker->image) == 0 &&
             strcmp(id_parent(arena, other->id), stack) == 0)
