@@ -81,9 +81,11 @@ void fellows_answer(struct fellows *f, struct http_request *r)
     AUTO_BUF struct buf out = BUF_INIT;
     const char *text = hides ? "{\"troubles\":[]}" : report.data;
     CHECK(json_tree_read(http_arena(r), text, strlen(text), &json, NULL) == 0);
-    if (!hides)
+    if (!hides) {
         json_tree_set(json, "settings", describe_settings(f, http_arena(r)));
-    json_tree_set(json, "version", json_tree_new(http_arena(r), JSON_TREE_TEXT, MESETA_VERSION));
+        json_tree_set(json, "version",
+                      json_tree_new(http_arena(r), JSON_TREE_TEXT, MESETA_VERSION));
+    }
     const char *logins = standbys_compare_logins(&f->standbys, r);
     json_tree_set(json, "logins", json_tree_new(http_arena(r), JSON_TREE_TEXT, logins));
     json_begin(&w, &out);

@@ -130,7 +130,7 @@ static void test_every_field_was_judged(void **state)
         {&mesos__v1__command_info__descriptor, 6},
         {&mesos__v1__command_info__uri__descriptor, 5},
         {&mesos__v1__environment__variable__descriptor, 4},
-        {&mesos__v1__health_check__descriptor, 9},
+        {&mesos__v1__health_check__descriptor, 10},
         {&mesos__v1__check_info__descriptor, 7},
         {&mesos__v1__container_info__descriptor, 10},
         {&mesos__v1__container_info__mesos_info__descriptor, 1},

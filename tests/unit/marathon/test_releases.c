@@ -244,6 +244,60 @@ static void test_a_late_crash_undoes_no_stop(void **state)
     world_close(w);
 }
 
+static void test_an_outage_of_another_service_fails_no_release(void **state)
+{
+    for (int way = 0; way < 3; way++) {
+        struct world world, *w = &world;
+        open_stack(w, state);
+        deploy(w, UNDOES, "1", "two");
+        run(w, 8);
+        if (way == 0)
+            expect_answer(w, "PATCH", "/v2/apps/s/db", "{'instances':0}", 200, "");
+        else if (way == 1)
+            expect_answer(w, "POST", "/v2/apps/s/db/restart", "", 200, "");
+        else
+            world_end_task(w, world_task(w, "/s/db", 0), TASK(FAILED));
+        run(w, 5);
+        crash_web(w);
+        deploy(w, "", "bad", "three");
+        run(w, 10);
+        expect_history(w, "deploy failed, deploy succeeded, deploy succeeded");
+        expect_at(w, "/v2/stacks/s", "{'rollbackTo':2}");
+        world_close(w);
+    }
+}
+
+static void test_a_rollback_undoes_no_later_stop(void **state)
+{
+    struct world world, *w = &world;
+    open_stack(w, state);
+    deploy(w, UNDOES, "slow", "two");
+    run(w, 1);
+    expect_answer(w, "PATCH", "/v2/apps/s/db?force=true", "{'instances':0}", 200, "");
+    run(w, 1);
+    world_end_task(w, world_task(w, "/s/step", 0), TASK(FAILED));
+    run(w, 10);
+    expect_history(w, "rollback succeeded, deploy failed, deploy succeeded");
+    assert_int_equal(world_count(w, "/s/db"), 0);
+    world_close(w);
+}
+
+static void test_a_stop_and_a_start_keep_the_rollback(void **state)
+{
+    struct world world, *w = &world;
+    open_stack(w, state);
+    deploy(w, UNDOES, "1", "bad");
+    run(w, 1);
+    order(w, "stop");
+    run(w, 2);
+    order(w, "start");
+    run(w, 100);
+    expect_history(w, "rollback succeeded, start failed, stop succeeded, deploy superseded, "
+                      "deploy succeeded");
+    expect_web(w, 2, "one");
+    world_close(w);
+}
+
 static void test_a_repeated_deploy_is_rolled_back_too(void **state)
 {
     struct world world, *w = &world;
@@ -266,13 +320,7 @@ static void test_stopping_the_crashed_service_mends_no_release(void **state)
     run(w, 8);
     order(w, "rollback");
     run(w, 8);
-    for (int i = 0; i < 3; i++) {
-        while (world_count(w, "/s/web") == 0)
-            run(w, 1);
-        while (world_count(w, "/s/web") > 0)
-            world_end_task(w, world_task(w, "/s/web", 0), TASK(FAILED));
-    }
-    run(w, 1);
+    crash_web(w);
     expect_answer(w, "PATCH", "/v2/apps/s/web?force=true", "{'instances':0}", 200, "");
     run(w, 2);
     expect_history(w, "rollback failed, deploy succeeded, deploy succeeded");
@@ -840,6 +888,9 @@ int main(void)
         cmocka_unit_test(test_the_good_digest_outlasts_its_version),
         cmocka_unit_test(test_a_release_takes_no_digest_from_before_its_request),
         cmocka_unit_test(test_a_lost_lookup_is_repeated),
+        cmocka_unit_test(test_an_outage_of_another_service_fails_no_release),
+        cmocka_unit_test(test_a_rollback_undoes_no_later_stop),
+        cmocka_unit_test(test_a_stop_and_a_start_keep_the_rollback),
         cmocka_unit_test(test_a_repeated_deploy_is_rolled_back_too),
         cmocka_unit_test(test_a_kept_service_must_have_been_proven),
         cmocka_unit_test(test_a_rollback_repeats_no_step_of_a_good_release),

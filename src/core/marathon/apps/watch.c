@@ -93,6 +93,7 @@ void watch_note_failure(const struct instance *i, const Mesos__V1__TaskStatus *s
     if (all->count < MISHAPS_MIN && !app_is_delayed(i->app)) // tasks that fail together count once
         all->count++;
     all->last_at = i->marathon->now.mono;
+    all->first_at = all->first_at ?: all->last_at;
     all->is_health = is_health;
     all->has_finished = !is_health && outcome.kind == OUTCOME_FINISHED;
     if (!is_health && life_ms > all->longest_ms)

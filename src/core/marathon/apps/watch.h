@@ -11,7 +11,7 @@
 struct mishaps {
     unsigned count;
     int64_t configured_at;
-    int64_t last_at;
+    int64_t first_at, last_at;
     int64_t longest_ms; // the longest life among those that crashed
     bool is_health;     // the last one was killed for it
     bool is_image;      // the last one could not get it

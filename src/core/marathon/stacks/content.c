@@ -151,7 +151,7 @@ void stack_claim_volumes(const struct release *r, const struct json_tree *reques
 }
 
 // The volumes of /ann/shop are named ann.shop_NAME, and those of /shop are named shop_NAME.
-struct json_tree *stack_list_volumes(const struct stack *s, struct arena *arena)
+struct json_tree *stack_list_volumes(const struct stack *s, bool are_own, struct arena *arena)
 {
     const char *prefix = arena_printf(arena, "%s_", id_join(arena, s->id, '.'));
     const struct json_tree *own = doc_parse(arena, s->own_volumes);
@@ -160,7 +160,8 @@ struct json_tree *stack_list_volumes(const struct stack *s, struct arena *arena)
         WIRE_FOREACH (app->current.definition->container, volumes, one) {
             const char *name = one->volume;
             if (name != NULL && map_has(volumes_all(s->marathon), name) &&
-                (one->of_image || (text_starts_with(name, prefix) && doc_has_text(own, name))))
+                are_own ==
+                    (one->of_image || (text_starts_with(name, prefix) && doc_has_text(own, name))))
                 add_once(names, name, arena);
         }
     }

@@ -223,8 +223,9 @@ static bool plan_deploy(struct plan *p)
 
 // ---- a rollback ----
 
-// Services keep their numbers, unless the release has those from before a failure. A step that had
-// succeeded does not run again: an old migration may fail on a newer schema, or damage it.
+// Services keep their numbers, unless the release has those from before a failure, and nobody has
+// scaled them since. A step that had succeeded does not run again: an old migration may fail on a
+// newer schema, or damage it.
 static bool plan_rollback(struct plan *p)
 {
     struct rest_call *c = p->call;
@@ -253,7 +254,9 @@ static bool plan_rollback(struct plan *p)
                             (target->is_good && change.definition->run_once != NULL &&
                              change.definition->schedule == NULL);
         const struct json_tree *had = json_tree_get(r->numbers, one->key);
-        if (r->is_automatic && json_tree_has(had, "instances"))
+        bool is_scaled =
+            app != NULL && deployed(app)->scaled_at > WIRE_GET(stack_active(r->stack), version);
+        if (r->is_automatic && json_tree_has(had, "instances") && !is_scaled)
             plan_set_number(change.definition, json_tree_integer(had, "instances"), c->arena);
         else if (app != NULL && service_has_number(app))
             plan_set_number(change.definition, (int64_t)app->current.spec.instances, c->arena);

@@ -122,7 +122,11 @@ static void activate(struct release *r, const struct deployment *d)
     bool is_unfinished = former != NULL && former->action == ACTION_DEPLOY &&
                          (former->state == RELEASE_DEPLOYING ||
                           (former->state == RELEASE_FAILED && former->rolls_back));
-    if (!r->is_automatic)
+    const struct release *current = stack_current(s);
+    if ((r->action == ACTION_START || r->action == ACTION_RESTART) && current != NULL)
+        r->rolls_back = current->rolls_back && !current->is_good;
+    r->is_excused = WIRE_GET(former, is_excused) && r->action > ACTION_EDIT;
+    if (!r->is_automatic && r->action <= ACTION_EDIT)
         r->numbers = is_unfinished ? json_tree_copy(r->arena, former->numbers)
                                    : stack_list_numbers(s, r->arena);
     if (former != NULL && former->state == RELEASE_DEPLOYING)
@@ -481,7 +485,8 @@ bool stacks_find_troubles(struct findings *f)
         RELEASES_FOREACH (s, r)
             if (active != NULL && r->rolled_back_by == active->number)
                 failed = r;
-        if (failed == NULL || failed->state != RELEASE_FAILED || failed->action > ACTION_ROLLBACK)
+        if (failed == NULL || failed->state != RELEASE_FAILED ||
+            (failed->action > ACTION_ROLLBACK && !failed->rolls_back))
             continue;
         bool is_undone = active->state == RELEASE_SUCCEEDED;
         if (is_undone && marathon_now_ms(f->marathon) - active->ended_at > REPORTED_MS)

@@ -233,7 +233,7 @@ static void change(struct rest_call *c, struct stack *s, enum release_action act
                             rest_is_set(c, "force", action == ACTION_DELETE) ? "true" : "false",
                             rest_is_set(c, "restart", true) ? "true" : "false");
     if (action == ACTION_DELETE && rest_is_set(c, "volumes", false))
-        r->volumes = stack_list_volumes(s, r->arena);
+        r->volumes = stack_list_volumes(s, true, r->arena);
     bool starts = action == ACTION_RESTART || action == ACTION_START;
     bool is_read = action == ACTION_DEPLOY     ? (request = read_deploy(c, r)) != NULL
                    : action == ACTION_ROLLBACK ? read_rollback(c, r)

@@ -91,7 +91,8 @@ void show_stack(struct rest_call *c, const struct stack *s, size_t releases_max,
     json_array_close(w);
     JSON_KEY_BOOL(w, "isStopped", is_stopped(s));
     if (is_whole) {
-        DOC_KEY_TREE(w, "volumes", stack_list_volumes(s, c->arena));
+        DOC_KEY_TREE(w, "volumes", stack_list_volumes(s, true, c->arena));
+        DOC_KEY_TREE(w, "otherVolumes", stack_list_volumes(s, false, c->arena));
         const struct release *target = stack_find_rollback(s);
         put_number(w, "rollbackTo", WIRE_GET(target, number));
         DOC_OPEN_ARRAY(w, "uploads");

@@ -75,6 +75,7 @@ struct release {
     bool has_changed;          // an app, in any way
     struct json_tree *changes; // [{service, change}]; a release with content has some
     bool is_good;
+    bool is_excused; // another service was out since its success, so crashes fail it no more
     const char *reason, *service;          // of a failure or a refusal; may be NULL
     int64_t superseded_by, rolled_back_by; // numbers; 0: none
     struct json_tree *notes, *warnings;    // texts
@@ -150,7 +151,8 @@ struct release *stack_find_rollback(const struct stack *s);
 struct release *stack_last_good(const struct stack *s); // or NULL
 // Returns the names of the files that must stay, as keys.
 struct json_tree *stack_list_uploads(const struct stack *s, struct arena *arena);
-struct json_tree *stack_list_volumes(const struct stack *s, struct arena *arena); // its own
+// Returns the names of the mounted volumes that exist: its own, or the others.
+struct json_tree *stack_list_volumes(const struct stack *s, bool are_own, struct arena *arena);
 // Notes which volumes are the stack's own, after the deploy `r` was applied with that request.
 void stack_claim_volumes(const struct release *r, const struct json_tree *request);
 
@@ -198,8 +200,8 @@ struct verdict release_judge(const struct release *r, struct arena *arena);
 bool release_proves(const struct release *r);
 // Returns a service that has only crashed since the current content came, or NULL.
 const struct app *stack_find_crashed(const struct stack *s, bool must_loop);
-// Likewise, but only while that still fails the active release, which has succeeded.
-const struct app *stack_find_late_crash(const struct stack *s, bool must_loop);
+// Likewise, but only if that fails the active release, which has succeeded. It may excuse that.
+const struct app *stack_find_late_crash(struct stack *s, bool must_loop);
 
 // ---- release.c ----
 // Makes `r` the pending release in place of another, and advances the stack.

@@ -69,6 +69,7 @@ static const struct member {
     MEMBER("changed", JSON_TREE_BOOL, has_changed),
     MEMBER("changes", JSON_TREE_OBJECT, changes),
     MEMBER("good", JSON_TREE_BOOL, is_good),
+    MEMBER("excused", JSON_TREE_BOOL, is_excused),
     MEMBER("reason", JSON_TREE_TEXT, reason),
     MEMBER("service", JSON_TREE_TEXT, service),
     MEMBER("supersededBy", JSON_TREE_NUMBER, superseded_by),

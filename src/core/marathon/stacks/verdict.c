@@ -12,6 +12,9 @@
 //
 // The patience is a minute. A change's own `watch_ms` replaces both times, and holds for any crash
 // loop. With 0, only a step can fail.
+//
+// A crash loop soon after the success still fails a release, unless another service was out since
+// then. Many programs exit without their database.
 
 #include <sys/param.h>
 
@@ -27,6 +30,7 @@ enum {
     TRIAL_MAX_MS = 3000,   // a longer `minReadySeconds` is for updates, whose deployment obeys it
     LOOK_MS = 1000,        // at a service that is not ready
     PROBATION_MS = 300000, // after a success, in which a crash loop still fails the release
+    NOTICE_MS = 20000,     // that such a loop must last: a dead node is noticed in this time
 };
 
 #define FAILED(...)                                                                                \
@@ -276,15 +280,39 @@ const struct app *stack_find_crashed(const struct stack *s, bool must_loop)
     return NULL;
 }
 
-const struct app *stack_find_late_crash(const struct stack *s, bool must_loop)
+// Whether a service has had no instance at some time after `since`, and not by the release's fault.
+static bool was_out(const struct release *r, const struct app *app, int64_t since)
 {
-    const struct release *r = stack_active(s), *current = stack_current(s);
-    if (r == NULL || current == NULL || r->state != RELEASE_SUCCEEDED || r->watch_ms == 0)
-        return NULL;
-    if (r->action == ACTION_STOP) // its rollback would start all services
+    if (!service_has_number(app) ||
+        (app->current.configured_at >= r->version && watch_has_failed_release(app)))
+        return false;
+    if (app->current.spec.instances == 0)
+        return deployed(app)->scaled_at > r->version;
+    LIST_FOREACH (&app->instances, struct instance, in_app, i)
+        if (i->state == INSTANCE_RUNNING && !i->is_killing && !i->is_silent &&
+            i->started_at <= since)
+            return false;
+    return true;
+}
+
+const struct app *stack_find_late_crash(struct stack *s, bool must_loop)
+{
+    struct release *r = stack_active(s), *current = stack_current(s);
+    if (r == NULL || current == NULL || r->state != RELEASE_SUCCEEDED || r->watch_ms == 0 ||
+        r->is_excused)
         return NULL;
     const struct release *first = current->superseded_by == r->number ? r : current;
-    return marathon_now_ms(s->marathon) - first->ended_at <= PROBATION_MS
-               ? stack_find_crashed(s, must_loop)
-               : NULL;
+    if (marathon_now_ms(s->marathon) - first->ended_at > PROBATION_MS ||
+        stack_find_crashed(s, false) == NULL)
+        return NULL;
+    SERVICES_FOREACH (s, app)
+        r->is_excused |= was_out(current, app, r->ended_at);
+    if (r->is_excused)
+        release_keep(r);
+    const struct app *crashed = r->is_excused ? NULL : stack_find_crashed(s, must_loop);
+    if (crashed == NULL || !must_loop || s->services.count == 1 ||
+        s->marathon->now.mono - deployed(crashed)->watch.mishaps.first_at >= NOTICE_MS * NS_PER_MS)
+        return crashed;
+    stack_wake_in(s, LOOK_MS);
+    return NULL;
 }

@@ -710,7 +710,7 @@ const struct cli_command cli_app_commands[] = {
                 NULL, 0},
                {0, "rollback-on-failure", NULL,
                 "For a stack: the cluster rolls a failed release back.", NULL, 0},
-               {'m', "message", "TEXT", "For a stack's history. Default: the commit of a CI job.",
+               {0, "message", "TEXT", "For a stack's history. Default: the commit of a CI job.",
                 NULL, 0},
                {0, "no-restart", NULL, "Refuse the change if it would restart running instances.",
                 NULL, 0},

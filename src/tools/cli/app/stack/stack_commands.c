@@ -136,39 +136,28 @@ int cli_stack_read(struct cli *cli, const struct cli_stack *stack, struct json_t
                        err);
 }
 
-// Returns the names of the mounted volumes that `names` has, or that it lacks; or NULL.
-static const char *name_volumes(struct cli *cli, const struct cli_stack *stack,
-                                const struct json_tree *names, bool are_listed)
+static void put_names(struct buf *text, const struct json_tree *names)
 {
-    AUTO_BUF struct buf text = BUF_INIT;
-    struct map seen = MAP_INIT, listed = MAP_INIT;
     JSON_TREE_FOREACH (names, one)
-        map_put(&listed, one->text ?: "", one);
-    JSON_TREE_FOREACH (stack->apps, app) {
-        JSON_TREE_FOREACH (json_tree_get(json_tree_get(app, "container"), "volumes"), one) {
-            const char *name = json_tree_get(one, "volume")->text;
-            if (name != NULL && map_has(&listed, name) == are_listed &&
-                map_put(&seen, name, one) == NULL)
-                buf_printf(&text, "%s%s", text.size > 0 ? ", " : "", name);
-        }
-    }
-    map_free(&seen);
-    map_free(&listed);
-    return arena_strdup(cli->arena, text.data);
+        buf_printf(text, "%s%s", text->size > 0 ? ", " : "", one->text ?: "");
 }
 
 int cli_stack_delete(struct cli *cli, const struct cli_stack *stack, struct error *err)
 {
-    struct json_tree *record = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL);
-    int r = cli_has_flag(cli, "volumes") ? cli_stack_read(cli, stack, &record, err) : 0;
-    const char *doomed = name_volumes(cli, stack, json_tree_get(record, "volumes"), true);
-    const char *kept = name_volumes(cli, stack, json_tree_get(record, "volumes"), false);
+    struct json_tree *record;
+    AUTO_BUF struct buf destroyed = BUF_INIT, kept = BUF_INIT;
+    int r = cli_stack_read(cli, stack, &record, err);
+    if (r != 0)
+        return r;
+    put_names(cli_has_flag(cli, "volumes") ? &destroyed : &kept, json_tree_get(record, "volumes"));
+    put_names(&kept, json_tree_get(record, "otherVolumes"));
+    const char *doomed = destroyed.data;
     struct cli_release release = {.method = "DELETE",
                                   .rest = doomed != NULL ? "?volumes=true" : ""};
-    if (r == 0 && doomed != NULL)
+    if (doomed != NULL)
         r = cli_confirm(cli, err, "Delete the stack %s, and destroy the data in %s?", stack->id,
                         doomed);
-    else if (r == 0)
+    else
         r = cli_confirm(cli, err, "Delete all services of the stack %s, and keep its volumes?",
                         stack->id);
     if (r == 0)
@@ -176,7 +165,8 @@ int cli_stack_delete(struct cli *cli, const struct cli_stack *stack, struct erro
     if (cli_stack_report(cli, stack, &release, r, "Deleted") != 0)
         return r;
     cli_stack_prune(cli, stack, true);
-    if (kept != NULL)
-        cli_say(cli, "These volumes are kept: %s. `mesos volume remove` destroys a volume", kept);
+    if (kept.size > 0)
+        cli_say(cli, "These volumes are kept: %s. `mesos volume remove` destroys a volume",
+                kept.data);
     return 0;
 }

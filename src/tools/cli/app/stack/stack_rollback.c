@@ -91,6 +91,8 @@ int cli_stack_rollback(struct cli *cli, const struct cli_stack *stack, const cha
         return error_set(err, CLI_ERROR_NOT_FOUND,
                          "%s has no release '%s'. `mesos app versions %s` lists them", stack->id,
                          version, stack->id);
+    if (number != NULL && cli_has_flag(cli, "dry-run") && cli->output != CLI_JSON)
+        cli_say(cli, "%s would return to release %s", stack->id, number);
     return cli_stack_act(
         cli, stack,
         number != NULL ? arena_printf(cli->arena, "/rollback?to=%s", number) : "/rollback",
