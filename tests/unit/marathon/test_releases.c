@@ -531,6 +531,22 @@ static void test_scaling_down_ends_the_instances_that_serve_last(void **state)
     world_close(w);
 }
 
+static void test_an_instance_that_the_master_does_not_know_ends_first(void **state)
+{
+    for (size_t unknown = 0; unknown < 2; unknown++) {
+        struct world world, *w = &world;
+        open_stack(w, state);
+        const struct world_task *known = world_task(w, "/s/web", 1 - unknown);
+        world_send_state(w, world_task(w, "/s/web", unknown), TASK(UNKNOWN));
+        world_turn(w, 1);
+        expect_answer(w, "PATCH", "/v2/apps/s/web", "{'instances':1}", 200, "");
+        run(w, 1);
+        assert_int_equal(world_count(w, "/s/web"), 1);
+        assert_false(known->is_killed);
+        world_close(w);
+    }
+}
+
 static void test_a_stuck_release_replaces_lost_instances_that_were_not_ready(void **state)
 {
     struct world world, *w = &world;
@@ -880,6 +896,7 @@ int main(void)
         cmocka_unit_test(test_a_late_crash_undoes_no_stop),
         cmocka_unit_test(test_a_stuck_release_replaces_lost_instances_that_were_not_ready),
         cmocka_unit_test(test_an_edit_before_the_first_task_splits_no_digest),
+        cmocka_unit_test(test_an_instance_that_the_master_does_not_know_ends_first),
         cmocka_unit_test(test_a_failed_release_can_still_succeed),
         cmocka_unit_test(test_a_clock_that_is_set_back_delays_no_rollback),
         cmocka_unit_test(test_a_superseded_step_does_not_begin),
