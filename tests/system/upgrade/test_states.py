@@ -12,15 +12,19 @@ from lib.states import archives, records
 from lib.transcripts import compare
 
 # states/README.md says why no archive has these.
-WITHOUT_ARCHIVE = {"registry": {"mesos", "access/grants"}, "agent": set(), "group": set(), "service": {"backup"}}
+WITHOUT_ARCHIVE = {"registry": {"mesos", "access/grants"}, "agent": set(), "group": set(), "service": {"backup", "release", "stack"}}
 # The numbers of the formats, and what only migrations read.
-OF_MIGRATIONS = {"format", "known", "origin"}
+OF_MIGRATIONS = {"format", "known", "origin", "stack-past"}
 STORES = {"registry.db": "registry", "marathon.db": "service", "agent.db": "agent", "*group.db": "group"}
 
 
 def check_report(release, part, way):
     archive = archives.find_archive(release)
-    differences = archives.find_differences(archives.read_json(archive, f"{part}-report.json"), archives.make_report(archive, way, BIN))
+    before, after = archives.read_json(archive, f"{part}-report.json"), archives.make_report(archive, way, BIN)
+    differences = archives.find_differences(before, after)
+    journal = {int(key.split("/")[-1]) for key in before.get("service", {}).get("records", {}) if key.startswith("stack-past/")}
+    if journal:
+        assert journal <= {one["version"] for key, one in after["service"]["records"].items() if key.startswith("release/")}
     if problems := compare.find_problems(differences, archives.read_known_differences(release, part)):
         pytest.fail("\n".join(["The differences are not those of states/differences.toml:", *problems]), pytrace=False)
 
@@ -48,6 +52,6 @@ def test_the_archives_have_every_kind_of_record(tmp_path):
     for name, store in STORES.items():
         for key in (key for path in tmp_path.rglob(name) for key in records.read_file(path)):
             matching = {kind for kind in kinds[store] if (key + "/").startswith(kind + "/")}
-            assert matching or key in OF_MIGRATIONS, f"The source names no kind for the key '{key}' of {name}"
+            assert matching or key.split("/")[0] in OF_MIGRATIONS, f"The source names no kind for the key '{key}' of {name}"
             found[store] |= matching
     assert {store: kinds[store] - found[store] for store in kinds} == WITHOUT_ARCHIVE
