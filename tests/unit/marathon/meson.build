@@ -11,7 +11,7 @@ foreach name : ['autoscale', 'daemon', 'deployment', 'events', 'fields', 'forms'
     suite: 'unit', timeout: 120)
 endforeach
 foreach name : ['bad_agents', 'ingress', 'inspection', 'loss', 'job_troubles', 'doubt', 'description', 'drain', 'gone_volumes', 'live_volumes', 'volume_ports', 'older_state', 'older_work',
-    'fair', 'plan', 'queue_random', 'void_orders', 'volume_users', 'chronos', 'job_rules', 'run_api', 'run_mail', 'run_place', 'run_rules', 'run_task', 'told', 'roles', 'runtime', 'releases', 'schedules', 'stacks', 'members', 'partitions', 'app_limits', 'owner_limits', 'queue_members', 'projects']
+    'fair', 'plan', 'queue_random', 'void_orders', 'volume_users', 'chronos', 'job_rules', 'run_api', 'run_mail', 'run_place', 'run_rules', 'run_task', 'told', 'roles', 'runtime', 'releases', 'release_images', 'schedules', 'stacks', 'members', 'partitions', 'app_limits', 'owner_limits', 'queue_members', 'projects']
   test('marathon-' + name.replace('_', '-'),
     executable('test_marathon_' + name, 'test_' + name + '.c', link_whole: marathon_world, dependencies: [marathon_dep, cmocka_dep]),
     suite: 'unit', timeout: 120)

@@ -2,16 +2,10 @@
 //
 // The releases of a stack: db, a step that needs it, and web, which needs the step.
 
-#include "image_stories.h"
 #include "member_stories.h"
+#include "release_stories.h"
 
-#define SERVICE "'cpus':0.1,'portDefinitions':[],'labels':{'MESOS_STACK':'s'}"
 #define UNDOES "'rollbackOnFailure':true,"
-
-static int64_t number_of(const struct world *w)
-{
-    return json_tree_integer(json_tree_get(w->json, "release"), "number");
-}
 
 // The step's command is the schema's name.
 static int64_t deploy(struct world *w, const char *options, const char *schema, const char *web)
@@ -24,12 +18,6 @@ static int64_t deploy(struct world *w, const char *options, const char *schema, 
                          "}]}",
                          options, schema, web),
                   200, "");
-    return number_of(w);
-}
-
-static int64_t order(struct world *w, const char *verb)
-{
-    expect_answer(w, "POST", FORMAT(w, "/v2/stacks/s/%s", verb), "", 200, "");
     return number_of(w);
 }
 
@@ -55,22 +43,6 @@ static void fail_tasks(struct world *w, const char *command)
     for (struct world_task *t = w->tasks; t < w->tasks + w->task_count; t++)
         if (!t->is_over && strcmp(t->info->command->value, command) == 0)
             world_end_task(w, t, TASK(FAILED));
-}
-
-static void expect_history(struct world *w, const char *wanted)
-{
-    AUTO_BUF struct buf text = BUF_INIT;
-    JSON_TREE_FOREACH (json_tree_get(world_get(w, "/v2/stacks/s"), "releases"), one)
-        buf_printf(&text, "%s%s %s", text.size > 0 ? ", " : "", json_tree_text(one, "action"),
-                   json_tree_text(one, "state"));
-    assert_string_equal(text.data, wanted);
-}
-
-static void expect_web(struct world *w, size_t count, const char *command)
-{
-    assert_int_equal(world_count(w, "/s/web"), count);
-    for (size_t i = 0; i < count; i++)
-        assert_string_equal(world_task(w, "/s/web", i)->info->command->value, command);
 }
 
 static void open_stack(struct world *w, void **state)
@@ -661,116 +633,6 @@ static void test_a_rollback_starts_a_service_that_was_deleted_while_stopped(void
     world_close(w);
 }
 
-static void pull(struct world *w)
-{
-    expect_answer(w, "PUT", "/v2/stacks/s",
-                  "{'pull':true,'apps':[{'id':'web','cmd':'x'," SERVICE "," WITH_IMAGE "}]}", 200,
-                  "");
-}
-
-// Returns the task that resolves the tag for release 2.
-static struct world_task *open_lookup(struct world *w, void **state)
-{
-    open_world_with_images(w, state);
-    pull(w);
-    run_with_push(w, 5, 1);
-    pull(w);
-    world_pass(w, 1);
-    assert_int_equal(w->task_count, 2);
-    return &w->tasks[1];
-}
-
-static void test_a_release_takes_no_digest_from_before_its_request(void **state)
-{
-    struct world world, *w = &world;
-    struct world_task *lookup = open_lookup(w, state);
-    pull(w);
-    pull_and_start(w, lookup, 2);
-    run_with_push(w, 10, 3);
-    expect_history(w, "deploy succeeded, deploy superseded, deploy succeeded");
-    assert_string_equal(world_task(w, "/s/web", 0)->digest, digest_of_push(w, 3));
-    world_close(w);
-}
-
-static void test_a_lost_lookup_is_repeated(void **state)
-{
-    struct world world, *w = &world;
-    world_end_task(w, open_lookup(w, state), TASK(DROPPED));
-    run_with_push(w, 10, 2);
-    expect_history(w, "deploy succeeded, deploy succeeded");
-    assert_string_equal(world_task(w, "/s/web", 0)->digest, digest_of_push(w, 2));
-    world_close(w);
-}
-
-static void test_a_lookup_on_a_dead_node_is_repeated(void **state)
-{
-    struct world world, *w = &world;
-    world_lose_agent(w, open_lookup(w, state)->agent);
-    w->tasks[1].state = TASK(RUNNING); // so that it tells nothing
-    run_with_push(w, 10, 2);
-    expect_at(w, "/v2/stacks/s/releases/2", "{'isCurrent':true}");
-    world_close(w);
-}
-
-static void test_the_good_digest_outlasts_its_version(void **state)
-{
-    static const char body[] =
-        "{'pull':true,'apps':[{'id':'db','cmd':'%s'," SERVICE "},{'id':'web',"
-        "'cmd':'x','dependencies':['db']," SERVICE "," WITH_IMAGE "}]}";
-    struct world world, *w = &world;
-    open_world_with_images(w, state);
-    w->options.versions_max = 2;
-    world_crash(w);
-    for (int push = 1; push <= 6; push++) {
-        expect_answer(w, "PUT", "/v2/stacks/s", FORMAT(w, body, push == 1 ? "db" : "bad"), 200, "");
-        run_with_push(w, 5, push);
-        if (push == 1)
-            continue;
-        expect_answer(w, "PATCH", "/v2/apps/s/web?force=true", "{'instances':0}", 200, "");
-        run_with_push(w, 1, push);
-    }
-    expect_answer(w, "PATCH", "/v2/apps/s/web?force=true", "{'instances':1}", 200, "");
-    run_with_push(w, 2, 7);
-    assert_string_equal(world_task(w, "/s/web", 0)->digest, digest_of_push(w, 1));
-    world_close(w);
-}
-
-static void test_a_rollback_to_a_release_without_a_digest_runs_one_push(void **state)
-{
-    static const char body[] =
-        "{'removeOrphans':true,'apps':[{'id':'web','cmd':'%s'," SERVICE "," WITH_IMAGE "}%s]}";
-    static const char worker[] = ",{'id':'worker','cmd':'x'," SERVICE "," WITH_IMAGE "}";
-    struct world world, *w = &world;
-    open_world_with_images(w, state);
-    expect_answer(w, "PUT", "/v2/stacks/s", FORMAT(w, body, "one", worker), 200, "");
-    expect_answer(w, "PUT", "/v2/stacks/s", FORMAT(w, body, "two", ""), 200, "");
-    run_with_push(w, 5, 1);
-    order(w, "rollback?to=1");
-    run_with_push(w, 10, 2);
-    expect_web(w, 1, "one");
-    assert_string_equal(world_task(w, "/s/web", 0)->digest, digest_of_push(w, 1));
-    assert_string_equal(world_task(w, "/s/worker", 0)->digest, digest_of_push(w, 1));
-    world_close(w);
-}
-
-static void test_an_edit_before_the_first_task_splits_no_digest(void **state)
-{
-    struct world world, *w = &world;
-    open_world_with_images(w, state);
-    expect_answer(w, "PUT", "/v2/stacks/s",
-                  "{'apps':[{'id':'db','cmd':'x'," SERVICE "},"
-                  "{'id':'web','cmd':'x','dependencies':['db']," SERVICE "," WITH_IMAGE "},"
-                  "{'id':'worker','cmd':'x','dependencies':['db']," SERVICE "," WITH_IMAGE "}]}",
-                  200, "");
-    world_pass(w, 1);
-    expect_answer(w, "PATCH", "/v2/apps/s/web?force=true", "{'cmd':'y'}", 200, "");
-    world_pass(w, 1);
-    pull_and_start(w, world_task(w, "/s/web", 0), 1);
-    run_with_push(w, 10, 2);
-    assert_string_equal(world_task(w, "/s/worker", 0)->digest, digest_of_push(w, 1));
-    world_close(w);
-}
-
 static void test_a_restart_goes_in_order_with_one_watch(void **state)
 {
     struct world world, *w = &world;
@@ -892,19 +754,13 @@ int main(void)
         cmocka_unit_test(test_a_rollback_that_has_left_the_history_is_made_again),
         cmocka_unit_test(test_scaling_down_ends_the_instances_that_serve_last),
         cmocka_unit_test(test_a_crash_loop_is_not_kept_as_the_good_definition),
-        cmocka_unit_test(test_a_rollback_to_a_release_without_a_digest_runs_one_push),
         cmocka_unit_test(test_a_late_crash_undoes_no_stop),
         cmocka_unit_test(test_a_stuck_release_replaces_lost_instances_that_were_not_ready),
-        cmocka_unit_test(test_an_edit_before_the_first_task_splits_no_digest),
         cmocka_unit_test(test_an_instance_that_the_master_does_not_know_ends_first),
         cmocka_unit_test(test_a_failed_release_can_still_succeed),
         cmocka_unit_test(test_a_clock_that_is_set_back_delays_no_rollback),
         cmocka_unit_test(test_a_superseded_step_does_not_begin),
         cmocka_unit_test(test_a_rollback_starts_a_service_that_was_deleted_while_stopped),
-        cmocka_unit_test(test_a_lookup_on_a_dead_node_is_repeated),
-        cmocka_unit_test(test_the_good_digest_outlasts_its_version),
-        cmocka_unit_test(test_a_release_takes_no_digest_from_before_its_request),
-        cmocka_unit_test(test_a_lost_lookup_is_repeated),
         cmocka_unit_test(test_an_outage_of_another_service_fails_no_release),
         cmocka_unit_test(test_a_rollback_undoes_no_later_stop),
         cmocka_unit_test(test_a_stop_and_a_start_keep_the_rollback),
