@@ -286,7 +286,11 @@ static void apply(struct shop *shop, struct shop_view *seen, struct shop_release
         restore(r, &target->after, &seen->state, state);
         state->pushed = target->pushed;
     } else {
+        const struct shop_release *content = find_content(seen, r);
         stop_or_start(shop, does(r, "stop"), state);
+        // A start or a restart takes over the wish of a deploy that has not been proven yet.
+        r->order.rolls_back =
+            !does(r, "stop") && content != NULL && content->order.rolls_back && !content->is_good;
     }
     r->after = *state;
     for (enum shop_service one = 0; one < SHOP_SERVICES; one++) {
