@@ -47,7 +47,7 @@ def test_routes_that_do_not_fit_take_no_other_site_down(secure):
     def find_left_out():
         return [line for line in secure.run("admin", "mesos", "status").stdout.splitlines() if "leaves out routes" in line]
 
-    secure.start(services=True)
+    secure.start(services=True, service_flags={"owner_limits": "none"})
     ingress = Ingress(secure, mem=128)
     secure.mesos("ann", "app", "deploy", "-", "--wait", stdin=json.dumps(make_site("site", "ann.test")))
     first = find_balancers()

@@ -152,6 +152,7 @@ def serve_a_wildcard(site: Site) -> None:
     for name in "bob.shop.test", "idle.shop.test":
         site.secure.mesos("admin", "ingress", "give", name, "--user=bob")
     site.deploy("bob", "api", {"host": "bob.shop.test", "path": "/api"})
+    site.secure.mesos("admin", "ingress", "give", "*.shop.test", "--user=ann")
     site.deploy("ann", "all", {"host": "*.shop.test", "certificate": "tls"})
     assert site.find_task("https://any.shop.test/", "--cacert", site.anns).startswith("all.")
     assert site.find_task("https://cart.shop.test/").startswith("web.")
