@@ -32,6 +32,7 @@ struct shop_state {
         bool is_there;
         unsigned build, edit; // its variables; a `build` of 0 leaves that to the image
         int64_t instances, before_stop;
+        bool is_scaled; // by a user, since a release was applied; a rollback keeps that number
     } of[SHOP_SERVICES];
     unsigned pushed; // the build that the moving tag was resolved to; 0: not known
 };

@@ -242,8 +242,11 @@ static void restore(const struct shop_release *r, const struct shop_state *targe
 {
     for (enum shop_service one = 0; one < SHOP_SERVICES; one++) {
         struct shop_app numbers = state->of[one].is_there ? state->of[one] : seen->of[one];
-        if (r->order.action == NULL && r->before.of[one].is_there)
-            numbers = r->before.of[one];
+        const struct shop_app *had = &r->before.of[one];
+        if (r->order.action == NULL && had->is_there && !numbers.is_scaled)
+            numbers = *had;
+        else if (r->order.action == NULL && numbers.instances == 0 && had->before_stop > 0)
+            numbers.before_stop = had->before_stop;
         state->of[one] = target->of[one];
         if (!target->of[one].is_there)
             continue;
@@ -294,6 +297,7 @@ static void apply(struct shop *shop, struct shop_view *seen, struct shop_release
     }
     r->after = *state;
     for (enum shop_service one = 0; one < SHOP_SERVICES; one++) {
+        state->of[one].is_scaled = false;
         shop->builds[state->of[one].build].is_applied = true;
         if (!does(r, "edit") || !r->order.is_forced)
             continue;

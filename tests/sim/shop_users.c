@@ -198,6 +198,7 @@ static void scale(struct shop *shop, enum shop_service service)
         for (unsigned i = 0; !shop->view.has_run[service] && i <= shop->last_build; i++)
             shop->builds[i].is_forced = true;
         shop->was_forced_early[service] = !shop->view.has_run[service];
+        app->is_scaled |= app->instances != count;
         app->instances = count;
         app->before_stop = count > 0 ? 0 : app->before_stop;
     }
