@@ -24,7 +24,7 @@ foreach seed : [5, 171, 204, 207, 446, 1367, 2248, 2863, 4718, 4987, 5912, 6671,
   test('sim-restores-@0@'.format(seed), program_targets['mesos-sim'], suite: 'long', timeout: 600,
     args: ['--restores', '--seed=@0@'.format(seed)])
 endforeach
-foreach seed : [22, 66, 121, 152, 203, 219, 431, 443, 453, 462, 548, 633, 653, 749, 1087, 1211, 1316, 1344, 2577]
+foreach seed : [22, 66, 121, 152, 203, 219, 431, 443, 453, 462, 548, 633, 653, 749, 936, 1087, 1211, 1316, 1344, 2577]
   test('sim-stacks-@0@'.format(seed), program_targets['mesos-sim'], suite: 'long', timeout: 600,
     args: ['--stacks', '--seed=@0@'.format(seed)])
 endforeach

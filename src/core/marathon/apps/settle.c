@@ -33,7 +33,7 @@ enum { EXTRA_MS = 900000 };  // for which an update without headway may exceed i
 
 // ---- which instances to kill first ----
 
-enum { RANK_SERVING = 6 };
+enum { RANK_DOUBTED = 5, RANK_SERVING };
 
 // Lower ranks are killed first: unreachable, then without a task or already being killed, then
 // starting, then unhealthy, then not yet ready, then silent or unknown to the master and without
@@ -50,7 +50,8 @@ static int rank(const struct instance *i)
         return 3;
     if (!instance_is_ready(i) && !i->is_unheard)
         return 4;
-    return (i->is_silent || i->unknown_since != 0) && i->reservation == NULL ? 5 : RANK_SERVING;
+    return (i->is_silent || i->unknown_since != 0) && i->reservation == NULL ? RANK_DOUBTED
+                                                                             : RANK_SERVING;
 }
 
 // An instance of a release that was given up may be about to crash, although it runs.
@@ -148,9 +149,15 @@ static bool may_not_serve(const struct instance *i)
     return instance_is_alive(i) && rank(i) < RANK_SERVING && !serves_data(i);
 }
 
+static bool serves_nobody(const struct instance *i)
+{
+    return may_not_serve(i) && rank(i) < RANK_DOUBTED;
+}
+
 // Leaves `most` instances. Those that serve end last, even if their release was superseded.
 static void stop_surplus(struct marathon *m, struct app *app, size_t most)
 {
+    stop_some(m, app, above(app_count_alive(app), most), serves_nobody);
     stop_some(m, app, above(app_count_alive(app), most), may_not_serve);
     stop_some(m, app, above(app_count_alive(app), most), instance_is_alive);
 }
