@@ -5,7 +5,6 @@
 #include <math.h>
 #include <string.h>
 
-#include "base/map.h"
 #include "base/text.h"
 #include "wire/field.h"
 #include "wire/members.h"
@@ -164,16 +163,6 @@ static bool read_entry(const struct reader *r, const struct shape *shape,
                       PLACE(at, given->key));
 }
 
-static void refuse_doubled_keys(struct problems *p, const struct json_tree *given,
-                                const struct place *at)
-{
-    struct map seen = MAP_INIT;
-    JSON_TREE_FOREACH (given, one)
-        if (map_put(&seen, one->key, p) != NULL)
-            problem_add(p, PLACE(at, one->key), "is given twice");
-    map_free(&seen);
-}
-
 static void read_list(const struct reader *r, ProtobufCMessage *m,
                       const ProtobufCFieldDescriptor *f, const struct shape_field *rule,
                       const struct json_tree *given, const struct place *at)
@@ -192,8 +181,6 @@ static void read_list(const struct reader *r, ProtobufCMessage *m,
     }
     if (rule->is_map)
         wire_build_unique_entries((void *)values, count);
-    if (rule->is_map && r->mode == READ_STRICT && *count < given->count)
-        refuse_doubled_keys(r->p, given, at);
 }
 
 // ---- messages ----

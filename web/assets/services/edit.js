@@ -12,7 +12,7 @@ import { Empty, Failure, PageHead, Section, Skeleton } from '../parts/bits.js';
 import { pathOf } from './data.js';
 import { Leap, TooLarge, appHref, checkSameId, idOf, nameOf, trailOf, useForce } from './bits.js';
 import { Changes, Newer, Warnings, compare, definitionOf } from './compare.js';
-import { Form, pretty, put, wrong } from './form.js';
+import { Form, checkNames, pretty, put, wrong } from './form.js';
 import { ProjectField, projectOf } from './projects.js';
 import { Steps } from './steps.js';
 
@@ -91,6 +91,7 @@ function Editor({ id, opened, first, isChanging, restored }) {
     setError(null);
     try {
       if (!isNew) checkSameId(text, id);
+      checkNames(value);
       const app = isNew ? undefined : (await getJson(pathOf(id))).app;
       const present = app ? definitionOf(app) : before;
       const isPlan = wantsPlan || compare(before, present).length > 0; // an outdated preview is made again

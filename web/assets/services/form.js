@@ -69,8 +69,18 @@ function Field({ form, path, label, hint, type = 'text', options, isLong, fallba
 // An object has each key once. So a name that is typed again gets this mark, which `pretty` leaves out.
 const AGAIN = '\0';
 
-/** @type {(definition: object) => string} as JSON. A name that was typed twice stands in it twice, and the service refuses that. */
+/** @type {(definition: object) => string} as JSON. A name that was typed twice stands in it twice. */
 export const pretty = (definition) => JSON.stringify(definition, null, 2).replace(/(\\u0000)+":/g, '":');
+
+/**
+ * Throws if a name was typed twice. The service would keep one of its values, as Marathon does.
+ * @param {Record<string, any>} definition
+ */
+export function checkNames(definition) {
+  const details = ['env', 'labels'].flatMap((field) => Object.keys(definition[field] ?? {}).filter((name) => name.includes(AGAIN))
+    .map((name) => ({ path: placeOf([field, name.replaceAll(AGAIN, '')]), errors: [t('is given twice')] })));
+  if (details.length > 0) throw Object.assign(new Error(details.map((one) => `${one.path} ${one.errors[0]}`).join('; ')), { details });
+}
 
 /** @type {(object?: Record<string, any>) => Pair[]} */
 const pairsOf = (object) => Object.entries(object ?? {}).map(([name, value]) => {

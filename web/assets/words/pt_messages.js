@@ -22,7 +22,6 @@ export default {
   'The volume \'{0}\' keeps its size, since its node does not say what it holds': 'O volume \'{0}\' mantém o tamanho, pois o nó não diz quanto ele contém',
   // names of variables and labels
   'needs a name without spaces and \'=\'': 'precisa de um nome sem espaços nem \'=\'',
-  'is given twice': 'aparece duas vezes',
   // host names
   'Clients may refuse its certificate: {0}. Append its intermediate certificates, or give clients its CA': 'Os clientes podem recusar o certificado: {0}. Acrescente os certificados intermediários, ou dê a CA aos clientes',
   // who may

@@ -165,14 +165,14 @@ struct verdict service_judge(struct app *app, const struct terms *terms, struct 
     if (look.old > 0 && own->change == NULL && !app_is_scheduled(app))
         return FAILED("The deployment of %s was stopped. Deploy again, or roll back", app->id);
     if (app_is_scheduled(app) || terms->watch_ms == 0)
-        return is_changing ? pending(LOOK_MS) : (struct verdict){VERDICT_READY};
+        return is_changing ? pending(LOOK_MS) : (struct verdict){.kind = VERDICT_READY};
     if (exits_of(app).failed_count > 0)
         return FAILED("%s has failed, and its restart policy starts it no more. Deploy again, or "
                       "roll back. For its output: mesos app logs --failed %s",
                       app->id, app->id);
     if (terms->has_changed && app->current.time < terms->since && !is_changing &&
         own->watch.mishaps.has_finished)
-        return (struct verdict){VERDICT_READY}; // an unchanged service may exit with 0
+        return (struct verdict){.kind = VERDICT_READY}; // an unchanged service may exit with 0
     if (!app_runs_once(app) && has_crashed_out(app, terms))
         return tell_crashes(app, arena);
     if (app->scheduled_count > 0 && app_is_barred(app))
@@ -180,7 +180,7 @@ struct verdict service_judge(struct app *app, const struct terms *terms, struct 
     if (is_changing || look.ready < app->current.spec.instances)
         return judge_obstacle(app, &look, terms, arena);
     deployed(app)->watch.hindered_since = 0;
-    return look.trial_ms > 0 ? pending(look.trial_ms) : (struct verdict){VERDICT_READY};
+    return look.trial_ms > 0 ? pending(look.trial_ms) : (struct verdict){.kind = VERDICT_READY};
 }
 
 // ---- a release ----
@@ -222,10 +222,10 @@ static struct verdict judge_for(const struct release *r, struct app *app, struct
 
 struct verdict release_judge(const struct release *r, struct arena *arena)
 {
-    struct verdict all = {VERDICT_READY};
+    struct verdict all = {.kind = VERDICT_READY};
     MAP_FOREACH (&r->stack->services, entry) {
         struct app *app = entry->value;
-        struct verdict one = {VERDICT_READY};
+        struct verdict one = {.kind = VERDICT_READY};
         if (app->is_removed || r->action == ACTION_STOP)
             one = has_ended(r, app) ? one : pending(LOOK_MS);
         else if (!doc_has_text(r->kept, app->id))
