@@ -90,8 +90,9 @@ bool volumes_check_use(struct rest_call *c, const char *id, const char *user,
                 !asker_check_dotted_name(c, user, entry->volume) ||
                 !volumes_check_limit(c, user, NULL, lacking))
                 return false;
-            rest_warn(c, "%s: the volume '%s' does not exist, and is created empty at the first start", id,
-                      entry->volume);
+            rest_warn(c,
+                      "%s: the volume '%s' does not exist, and is created empty at the first start",
+                      id, entry->volume);
             continue;
         }
         if (!check_owner(c, id, user, v))

@@ -19,10 +19,10 @@ static int check_cluster(struct cli *cli, const struct cli_stack *stack,
 {
     JSON_TREE_FOREACH (stack->apps, app)
         if (cli_stack_has_app(app) && cli_app_is_outline(app))
-            return error_set(
-                err, CLI_ERROR_FAILED,
-                "%s belongs to somebody else. Check your project, or choose another name with --stack",
-                json_tree_text(app, "id"));
+            return error_set(err, CLI_ERROR_FAILED,
+                             "%s belongs to somebody else. Check your project, or choose another "
+                             "name with --stack",
+                             json_tree_text(app, "id"));
     JSON_TREE_FOREACH (file->external_volumes, name) {
         int r = cli_app_ask(cli, "GET", cli_app_path(cli, "/v2/volumes", name->text, ""), NULL,
                             NULL, err);
