@@ -91,7 +91,7 @@ function Editor({ id, opened, first, isChanging, restored }) {
     setError(null);
     try {
       if (!isNew) checkSameId(text, id);
-      checkNames(value);
+      checkNames(value, first);
       const app = isNew ? undefined : (await getJson(pathOf(id))).app;
       const present = app ? definitionOf(app) : before;
       const isPlan = wantsPlan || compare(before, present).length > 0; // an outdated preview is made again

@@ -72,13 +72,20 @@ const AGAIN = '\0';
 /** @type {(definition: object) => string} as JSON. A name that was typed twice stands in it twice. */
 export const pretty = (definition) => JSON.stringify(definition, null, 2).replace(/(\\u0000)+":/g, '":');
 
+/** @type {(field: string, name: string) => string | undefined} */
+function findMistake(field, name) {
+  if (name.includes(AGAIN)) return t('is given twice');
+  return field === 'env' && !/^[^\s=]+$/.test(name) ? t("needs a name without spaces and '='") : undefined;
+}
+
 /**
- * Throws if a name was typed twice. The service would keep one of its values, as Marathon does.
- * @param {Record<string, any>} definition
+ * Throws if a name that `before` lacks is probably mistyped. The service takes any, as Marathon does.
+ * @type {(definition: Record<string, any>, before?: Record<string, any>) => void}
  */
-export function checkNames(definition) {
-  const details = ['env', 'labels'].flatMap((field) => Object.keys(definition[field] ?? {}).filter((name) => name.includes(AGAIN))
-    .map((name) => ({ path: placeOf([field, name.replaceAll(AGAIN, '')]), errors: [t('is given twice')] })));
+export function checkNames(definition, before) {
+  const details = ['env', 'labels'].flatMap((field) => Object.keys(definition[field] ?? {})
+    .filter((name) => before?.[field]?.[name] === undefined && findMistake(field, name))
+    .map((name) => ({ path: placeOf([field, name.replaceAll(AGAIN, '')]), errors: [findMistake(field, name)] })));
   if (details.length > 0) throw Object.assign(new Error(details.map((one) => `${one.path} ${one.errors[0]}`).join('; ')), { details });
 }
 

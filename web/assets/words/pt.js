@@ -677,6 +677,7 @@ export default {
   'must be a number': 'precisa ser um número',
   'must be a text': 'precisa ser um texto',
   'must be an object': 'precisa ser um objeto',
+  'needs a name without spaces and \'=\'': 'precisa de um nome sem espaços nem \'=\'',
   'is given twice': 'aparece duas vezes',
   'must be a whole number': 'deve ser um número inteiro',
   'must be true or false': 'precisa ser true ou false',

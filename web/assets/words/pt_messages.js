@@ -21,7 +21,6 @@ export default {
   'The volume \'{0}\' holds {1} MB, which is more than {2} MB. Delete files first, or choose a larger size': 'O volume \'{0}\' contém {1} MB, que é mais do que {2} MB. Apague arquivos antes, ou escolha um tamanho maior',
   'The volume \'{0}\' keeps its size, since its node does not say what it holds': 'O volume \'{0}\' mantém o tamanho, pois o nó não diz quanto ele contém',
   // names of variables and labels
-  'needs a name without spaces and \'=\'': 'precisa de um nome sem espaços nem \'=\'',
   // host names
   'Clients may refuse its certificate: {0}. Append its intermediate certificates, or give clients its CA': 'Os clientes podem recusar o certificado: {0}. Acrescente os certificados intermediários, ou dê a CA aos clientes',
   // who may

@@ -290,9 +290,8 @@ Marathon__App *definition_read(struct problems *p, const struct definition_rules
     Marathon__App *app = shape_read(p, &shape_app, doc_with_text(p->arena, given, "id", id), at);
     if (p->details != NULL)
         return NULL; // further checks would repeat these problems
-    // Only given ones are checked, so that a stored app can always be scaled.
+    // Only a given one is checked, so that a stored app can always be scaled.
     const Marathon__LinuxInfo *info = WIRE_GET(app->container, linux_info);
-    const Marathon__App own = *app;
     // A definition that a service has shown had its runtime chosen there. A package's author has
     // tested it by Mesos' rules, unless it names others.
     bool is_package = definition_find_text(app->labels, app->n_labels, "MESOS_PACKAGE") != NULL;
@@ -305,7 +304,6 @@ Marathon__App *definition_read(struct problems *p, const struct definition_rules
     definition_normalize(p, rules, app, at);
     runtime_check_owner(p, app, at);
     definition_check_linux(p, info, PLACE(at, "container"));
-    definition_check_variables(p, own.env, own.n_env, PLACE(at, "env"));
     return p->details == NULL ? app : NULL;
 }
 

@@ -82,8 +82,6 @@ void definition_check_networks(struct problems *p, const Marathon__App *app,
 // Checks a port's `networkNames`. A port with a host port must belong to exactly one network.
 void definition_check_port(struct problems *p, const Marathon__App *app, char *const *names,
                            size_t count, bool has_host_port, const struct place *at);
-void definition_check_variables(struct problems *p, Marathon__VariableEntry *const *variables,
-                                size_t count, const struct place *at);
 // `info` may be NULL.
 void definition_check_linux(struct problems *p, const Marathon__LinuxInfo *info,
                             const struct place *at);

@@ -249,16 +249,6 @@ static void check_single(struct problems *p, const Marathon__App *app, const str
                            "must have both values 0 for a single instance app");
 }
 
-void definition_check_variables(struct problems *p, Marathon__VariableEntry *const *variables,
-                                size_t count, const struct place *at)
-{
-    for (size_t i = 0; i < count; i++) {
-        const char *name = variables[i]->key;
-        if (name[0] == '\0' || strpbrk(name, "= \t\r\n") != NULL)
-            problem_add(p, PLACE(at, name), "needs a name without spaces and '='");
-    }
-}
-
 void definition_check_number(struct problems *p, const Marathon__App *app, const struct place *at)
 {
     if (app->instances > INSTANCES_MAX)

@@ -174,9 +174,5 @@ void pod_check(struct problems *p, const struct definition_rules *rules, Maratho
     check_volumes(p, pod, at);
     definition_check_linux(p, pod->linux_info, at);
     definition_check_accepted(p, pod, PLACE(at, "scheduling/placement"));
-    definition_check_variables(p, WIRE_LIST(pod, env), PLACE(at, "environment"));
-    WIRE_FOREACH (pod, containers, one)
-        definition_check_variables(p, WIRE_LIST(one, environment),
-                                   PLACE(PLACE_ITEM(at, "containers", one_index), "environment"));
     secret_check(p, rules, pod, at);
 }
