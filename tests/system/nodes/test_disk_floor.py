@@ -102,10 +102,13 @@ class Site:
         return shutil.disk_usage(self.disk.inside).free
 
     def wait_ballast(self):
+        fs = os.statvfs(self.disk.inside)
+        whole = (fs.f_blocks - fs.f_bfree + fs.f_bavail) * fs.f_frsize // 21  # a little less than a twentieth
+
         def has_one():
             with contextlib.suppress(FileNotFoundError):
-                return any(path.stat().st_nlink == 0 and path.stat().st_blocks > 0 and os.readlink(path).startswith(self.disk.path)
-                           for path in Path(f"/proc/{self.agent.pid}/fd").iterdir())
+                return any(path.stat().st_nlink == 0 and path.stat().st_size > whole
+                           and os.readlink(path).startswith(self.disk.path) for path in Path(f"/proc/{self.agent.pid}/fd").iterdir())
         wait_for(has_one, what="the agent's ballast")
 
     def settle(self):

@@ -289,7 +289,7 @@ static void rest_resize_volume(struct rest_call *c)
     const char *agent_id = row.copy != NULL ? row.copy->agent_id : row.reservation->agent_id;
     if (more > 0 && !check_room(c, volume_row_user(m, &row), nodes_find(m, agent_id), more))
         return;
-    if (more < 0 && !check_shrinking(c, &row, given->size))
+    if (more < 0 && !rest_is_set(c, "force", false) && !check_shrinking(c, &row, given->size))
         return;
     if (more != 0 || is_resizing) {
         struct volume *v = row.volume != NULL ? row.volume : volume_borrow(m, &row);

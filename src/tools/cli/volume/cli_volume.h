@@ -53,6 +53,8 @@ int cli_volume_make_sized(struct cli *cli, int64_t megabytes, const struct json_
 // Resizes the volume, and waits until it has that size.
 int cli_volume_set_size(struct cli *cli, const struct json_tree *row, int64_t megabytes,
                         struct error *err);
+// Returns to the size in `row`, even if the volume holds more. A failure is ignored.
+void cli_volume_undo_growth(struct cli *cli, const struct json_tree *row);
 
 // ---- commands ----
 

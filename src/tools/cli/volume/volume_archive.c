@@ -139,7 +139,7 @@ static int import_growing(struct cli *cli, const struct json_tree *row,
     if ((r = cli_volume_import(cli, transfer, ret_bytes, err)) == 0)
         cli_say(cli, "The volume %s has grown to %s", json_tree_text(row, "name"), shown);
     else if (cli->status == 400) // the archive is bad, so the volume has its former content
-        (void)cli_volume_set_size(cli, row, before, &ignored);
+        cli_volume_undo_growth(cli, row);
     return r;
 }
 

@@ -217,7 +217,7 @@ static int restore_into(struct cli *cli, const char *name, const struct json_tre
     struct error why;
     bool has_failed = r != 0 && cli->status == 200;
     if (has_failed && grows)
-        (void)cli_volume_set_size(cli, row, json_tree_integer(row, "size"), &why);
+        cli_volume_undo_growth(cli, row);
     if (has_failed && is_new)
         (void)cli_volume_change(cli, &(struct volume_change){.method = "DELETE", .name = name},
                                 NULL, &why);

@@ -160,13 +160,13 @@ int cli_volume_create(struct cli *cli, struct error *err)
 
 // ---- resize ----
 
-int cli_volume_set_size(struct cli *cli, const struct json_tree *row, int64_t megabytes,
-                        struct error *err)
+static int resize(struct cli *cli, const struct json_tree *row, int64_t megabytes, bool is_forced,
+                  struct error *err)
 {
     const char *name = json_tree_text(row, "name");
     struct volume_change change = {.method = "POST",
                                    .name = name,
-                                   .verb = "/resize",
+                                   .verb = is_forced ? "/resize?force=true" : "/resize",
                                    .body = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL)};
     json_tree_set(change.body, "size", json_tree_new_integer(cli->arena, megabytes));
     int r = cli_volume_change(cli, &change, NULL, err);
@@ -176,6 +176,18 @@ int cli_volume_set_size(struct cli *cli, const struct json_tree *row, int64_t me
         megabytes != json_tree_integer(row, "size"))
         cli_say(cli, "The instance of %s restarts for this", json_tree_text(row, "app"));
     return await_size(cli, name, megabytes, err);
+}
+
+int cli_volume_set_size(struct cli *cli, const struct json_tree *row, int64_t megabytes,
+                        struct error *err)
+{
+    return resize(cli, row, megabytes, false, err);
+}
+
+void cli_volume_undo_growth(struct cli *cli, const struct json_tree *row)
+{
+    struct error ignored;
+    (void)resize(cli, row, json_tree_integer(row, "size"), true, &ignored);
 }
 
 int cli_volume_resize(struct cli *cli, struct error *err)
