@@ -75,6 +75,7 @@ def test_messages(source):
     """Those of all APIs, between master and agent, and of what is stored: each field has its number and type."""
     old, new = interface.read_protocol(source), interface.read_protocol(ROOT)
     assert len(old) > 300
+    del old["marathon.GroupVersion"]["rolled_back_to"]  # as the release notes say
     assert [(message, name, field, new.get(message, {}).get(name)) for message, fields in old.items()
             for name, field in fields.items() if new.get(message, {}).get(name) != field] == []
 
