@@ -86,7 +86,7 @@ static bool find_app(struct marathon *m, const struct app *candidate)
     struct backups *all = m->backups;
     if (all->app != NULL && !has_label(app_find(m, all->app), PACKAGE_LABEL))
         forget_app(all);
-    if (all->app == NULL && has_label(candidate, PACKAGE_LABEL)) {
+    if (all->app == NULL && candidate != NULL && has_label(candidate, PACKAGE_LABEL)) {
         all->app = mem_strdup(candidate->id);
         all->heard_at = m->now.mono;
         all->overdue_at = m->now.mono + SILENCE_NS;

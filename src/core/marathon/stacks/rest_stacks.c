@@ -113,7 +113,7 @@ static const struct json_tree *read_deploy(struct rest_call *c, struct release *
                    JSON_TREE_ARRAY);
     if (deploy != NULL && deploy->message != NULL && strlen(deploy->message) > MESSAGE_SIZE_MAX)
         problem_add_member(&problems, NULL, "message", "may have %d bytes", MESSAGE_SIZE_MAX);
-    if (rest_refuse(c, &problems))
+    if (rest_refuse(c, &problems) || deploy == NULL)
         return NULL;
     r->body = doc_print(given);
     r->message = arena_strdup(r->arena, doc_filled(deploy->message));
