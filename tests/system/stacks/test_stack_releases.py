@@ -450,7 +450,7 @@ def test_a_wait_never_succeeds_on_a_crash_loop(team):
     loop = "name: loop\nservices: {db: {image: base, command: [sh, -c, '${COMMAND}'], volumes: [data:/data]}}\nvolumes: {data: {}}"
     team.deploy(loop, "--wait", COMMAND="trap exit TERM; sleep 1000 & wait")
     crashes = "sleep 4; exit 1"  # after the watch
-    team.deploy(loop, "--watch=1", COMMAND=crashes)
+    team.deploy(loop, COMMAND=crashes)
     harness.wait_for(lambda: '"failed"' in team.run("versions", "loop", "-o", "json"), 90, "the release's failure")
     assert "keeps failing" in team.deploy(loop, "--wait", "--watch=1", status=1, COMMAND=crashes)
     team.run("delete", "loop", "--yes", "--wait")

@@ -189,7 +189,7 @@ def test_an_apps_own_volume(site):
     mesos("app scale db 0 --wait")
     mesos.fails("volume remove --yes db", NOT_FOUND, "give '/db'")
     mesos("volume remove --yes /db")
-    assert not os.path.exists(after["path"])
+    wait_for(lambda: not os.path.exists(after["path"]), what="the agent to delete the files")
 
 
 def test_two_members(secure):

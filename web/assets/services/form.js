@@ -75,7 +75,7 @@ export const pretty = (definition) => JSON.stringify(definition, null, 2).replac
 /** @type {(field: string, name: string) => string | undefined} */
 function findMistake(field, name) {
   if (name.includes(AGAIN)) return t('is given twice');
-  return field === 'env' && !/^[^\s=]+$/.test(name) ? t("needs a name without spaces and '='") : undefined;
+  return field === 'env' && !/^[^\s=]+$/.test(name) ? t('needs a name without spaces and \'=\'') : undefined;
 }
 
 /**
