@@ -125,7 +125,8 @@ def update(stack):
 add("a-sole-replica-stops-first", update, a="container_name: beat, " + VERSIONED)
 add("stop-first", update, a="x-ingress: stop.example.org, deploy: {update_config: {order: stop-first}}, " + VERSIONED)
 add("start-first", update, a="deploy: {update_config: {order: start-first}}, " + VERSIONED)
-add("a-routed-replica", update, a="x-ingress: routed.example.org, " + VERSIONED)
+add("a-routed-replica", update, a="x-ingress: 'routed.example.org:8000', " + VERSIONED
+    + ", command: [sh, -c, 'busybox httpd -p 8000; exec /serve']")
 add("a-label-restarts", update, a="labels: {release: '${V:-1}'}")
 
 
