@@ -263,7 +263,7 @@ def of_meseta(names, secure):
     secure.mesos("admin", "user", "add", "ann")
     node = secure.join("agent", address=netns.SUBNET + "1")
     node.start_door()
-    node.start_agent(ip=node.address, hostname=node.address, resources="cpus:16;mem:16000;disk:16000", launcher=None, isolation=None,
+    node.start_agent(ip=node.address, hostname=node.address, resources="cpus:16;mem:16000;disk:64000", launcher=None, isolation=None,
                      container_limits="mem,pids", docker_registry=save_images(secure.cluster.path("images")),
                      launcher_dir=imaged.find_programs(secure.cluster))
     secure.wait_for_roster()

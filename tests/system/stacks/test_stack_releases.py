@@ -369,6 +369,15 @@ volumes: {rows: {}}"""
     team.run("delete", "shop", "--volumes", "--yes", "--wait")
 
 
+def test_a_delete_keeps_the_volume_of_a_bind_mount(team):
+    team.deploy("""name: shop
+services: {db: {image: base, init: true, command: sleep 1000, volumes: [./files:/files, cache:/cache]}}
+volumes: {cache: {}}""", "--wait")
+    assert "kept: ann.shop_files" in team.run("delete", "shop", "--volumes", "--yes", "--wait")
+    names = team.lab.mesos("ann", "volume", "list")
+    assert "ann.shop_files" in names and "ann.shop_cache" not in names
+
+
 def test_an_unchanged_worker_may_exit_with_0(team):
     text = """name: shop
 services:

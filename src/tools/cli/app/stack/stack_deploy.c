@@ -138,6 +138,23 @@ static const char *find_message(const struct cli *cli)
     return cli_flag_value(cli, "message") ?: getenv("CI_COMMIT_SHA") ?: getenv("GITHUB_SHA");
 }
 
+// Returns the external volumes, and those that stand for bind mounts. Docker deletes neither.
+static struct json_tree *list_lasting_volumes(struct arena *arena, const struct compose_stack *file)
+{
+    struct json_tree *names = json_tree_copy(arena, file->external_volumes);
+    const struct json_tree *app = json_tree_get(file->group, "apps")->first;
+    JSON_TREE_FOREACH (json_tree_get(file->model, "services"), service) {
+        JSON_TREE_FOREACH (json_tree_get(service, "volumes"), mount) {
+            const struct json_tree *made = find_mount(app, json_tree_text(mount, "target"));
+            if (strcmp(json_tree_text(mount, "type"), "bind") == 0 && made != NULL &&
+                json_tree_has(made, "volume"))
+                json_tree_add(names, json_tree_copy(arena, json_tree_get(made, "volume")));
+        }
+        app = app->next;
+    }
+    return names;
+}
+
 static struct json_tree *make_request(struct cli *cli, const struct cli_stack *stack,
                                       const struct compose_stack *file)
 {
@@ -163,7 +180,7 @@ static struct json_tree *make_request(struct cli *cli, const struct cli_stack *s
     json_tree_set(
         request, "rollbackOnFailure",
         json_tree_new_bool(arena, file->rolls_back || cli_has_flag(cli, "rollback-on-failure")));
-    json_tree_set(request, "externalVolumes", json_tree_copy(arena, file->external_volumes));
+    json_tree_set(request, "externalVolumes", list_lasting_volumes(arena, file));
     if (cli_has_flag(cli, "watch"))
         json_tree_set(
             request, "watchSeconds",
